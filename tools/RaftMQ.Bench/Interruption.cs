@@ -13,10 +13,10 @@ internal static class Interruption
     private static readonly List<PosixSignalRegistration> Signals = [];
     private static volatile bool _hasHappened;
 
-    /// <summary>Whether the benchmark was interrupted. Later failures are caused by that.</summary>
+    /// <summary>Whether the benchmark was interrupted. The interruption is the cause of all later failures.</summary>
     public static bool HasHappened => _hasHappened;
 
-    /// <summary>Listens for Ctrl-C and termination; to be called once.</summary>
+    /// <summary>Listens for Ctrl-C and termination. Call this once.</summary>
     public static void Listen()
     {
         foreach (PosixSignal signal in (PosixSignal[])[PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP])

@@ -7,7 +7,9 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance;
 
-/// <summary>The command line. Exit code 0 if no program differs, 1 if one does, 2 if the run could not be made.</summary>
+/// <summary>
+/// The command line. Exit code 0 if no program differs, 1 if a program differs, 2 if the comparison could not be made.
+/// </summary>
 internal static class Program
 {
     private static readonly Option<string?> Rabbit = new("--rabbitmq") { Description = "HOST:AMQP_PORT:MANAGEMENT_PORT" };

@@ -24,10 +24,10 @@ internal sealed record Address
     /// <summary>The last step of the story that may begin, from 1.</summary>
     public int Step { get; init; } = 1;
 
-    /// <summary>A run of the simulator, with its own clients and faults; or null.</summary>
+    /// <summary>The options of a simulation with its own clients and faults, or null.</summary>
     public SimulationOptions? Run { get; init; }
 
-    /// <summary>What the visitor did, in the order of time.</summary>
+    /// <summary>The actions of the visitor, in chronological order.</summary>
     public IReadOnlyList<TimedAction> Actions { get; init; } = [];
 
     /// <summary>The position in simulated microseconds; null for the beginning.</summary>

@@ -20,9 +20,9 @@ public sealed class Session
     private long _furthest;
     private long _shownChanges = -1;
 
-    /// <summary>Opens an address. The goal is its position.</summary>
+    /// <summary>Opens an address, and sets its position as the goal.</summary>
     /// <param name="address">The part of the URL after "#".</param>
-    /// <exception cref="FormatException">The address is wrong.</exception>
+    /// <exception cref="FormatException">The address is not valid.</exception>
     public Session(string address)
     {
         var parsed = Address.Parse(address);
@@ -48,7 +48,7 @@ public sealed class Session
     public static string Stories() => new JsonText()
         .Objects(null, StoryCatalog.All(), (json, story) => json.Text("name", story.Name).Text("title", story.Title)).ToString();
 
-    /// <summary>Goes on for a time, in microseconds.</summary>
+    /// <summary>Plays for a time, in microseconds.</summary>
     public void Play(long lengthUs) => SetGoal(Now + lengthUs);
 
     /// <summary>Goes to a time, in microseconds.</summary>
@@ -62,14 +62,14 @@ public sealed class Session
         SetGoal(at);
     }
 
-    /// <summary>Goes to the next event that is more than a heartbeat.</summary>
+    /// <summary>Goes to the next notable event. Heartbeats are skipped.</summary>
     public void StepForward()
     {
         int marks = _playback.Journal.Marks.Count;
         SetGoal(Now + LongestStepUs, () => _playback.Journal.Marks.Count > marks);
     }
 
-    /// <summary>Goes to the previous event that is more than a heartbeat.</summary>
+    /// <summary>Goes to the previous notable event. Heartbeats are skipped.</summary>
     public void StepBack() => Seek(Math.Max(Now - LongestStepUs, _playback.Journal.Marks.LastOrDefault(mark => mark < Now)));
 
     /// <summary>Goes to the beginning of a step of the story, and forgets all actions.</summary>
@@ -90,7 +90,7 @@ public sealed class Session
         SetGoal(long.MaxValue, () => _playback.Story!.Step == _playback.Story.LastStep);
     }
 
-    /// <summary>Does something now. Later actions are forgotten, and a story is left.</summary>
+    /// <summary>Executes an action now. This discards all later actions, and leaves the story.</summary>
     /// <param name="action">The action, for example "crash.1".</param>
     /// <exception cref="FormatException">There is no such action.</exception>
     public void Do(string action)
@@ -101,7 +101,7 @@ public sealed class Session
     }
 
     /// <summary>Runs the cluster for a few events.</summary>
-    /// <returns>Whether the goal is reached, or the cluster cannot go on.</returns>
+    /// <returns>Whether the goal is reached, or the cluster cannot continue.</returns>
     public bool Work()
     {
         bool isDone = _playback.Advance(_target, _isAtGoal, moments: 8);
@@ -110,8 +110,9 @@ public sealed class Session
     }
 
     /// <summary>What the page shows, as JSON; empty if only the time has changed.</summary>
-    /// <param name="isPaused">Whether the page stands still. It gets the trace then, and when the
-    /// cluster cannot go on.</param>
+    /// <param name="isPaused">
+    /// Whether the page is paused. The frame has the trace only then, or when the cluster has stopped.
+    /// </param>
     public string Show(bool isPaused)
     {
         if (!isPaused && _shownChanges == _playback.Changes)

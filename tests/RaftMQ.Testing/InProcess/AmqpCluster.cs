@@ -41,7 +41,6 @@ public sealed class AmqpCluster : IAsyncDisposable
     /// <summary>The broker of the last node.</summary>
     public MessageBroker Broker { get; private set; } = null!;
 
-    /// <summary>The node ids.</summary>
     public IEnumerable<uint> Nodes => _ports.Keys;
 
     /// <summary>The node that leads, if any.</summary>

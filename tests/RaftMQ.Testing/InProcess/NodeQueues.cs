@@ -15,7 +15,7 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     /// <summary>Whether the requests of AMQP clients are refused for now.</summary>
     public bool IsRefusing { get; set; }
 
-    /// <summary>Whether new requests of AMQP clients are executed, but end as unknown.</summary>
+    /// <summary>Whether new requests of AMQP clients are executed, but reported with an unknown outcome.</summary>
     public bool LosesResults { get; set; }
 
     /// <summary>The number of refused requests.</summary>

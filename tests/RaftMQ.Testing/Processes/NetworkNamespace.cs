@@ -23,7 +23,6 @@ public sealed partial class NetworkNamespace : IDisposable
 
     private NetworkNamespace(string name) => _name = name;
 
-    /// <summary>Whether this machine allows tests to create networks.</summary>
     /// <returns>Null if networks can be created; otherwise the reason.</returns>
     public static string? WhyUnavailable()
     {

@@ -162,7 +162,7 @@ public sealed partial class ServeCluster : IDisposable
         await Eventually.TrueAsync(
             async () => (await this[id].ReportAsync())?.Phase == phase, () => $"node {id} is not {phase}\n" + Outputs());
 
-    /// <summary>Waits until another node may be stopped because this node has caught up.</summary>
+    /// <summary>Waits until this node has caught up, so that another node may be stopped.</summary>
     public async Task UntilCaughtUpAsync(int id) =>
         await Eventually.TrueAsync(
             async () => (await this[id].ReportAsync())?.CaughtUp == true, () => $"node {id} does not catch up\n" + Outputs());

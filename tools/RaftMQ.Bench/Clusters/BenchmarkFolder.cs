@@ -1,6 +1,6 @@
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>A new folder for one run, removed at its end.</summary>
+/// <summary>A new folder for one benchmark. It is deleted when the benchmark ends.</summary>
 internal sealed class BenchmarkFolder : IDisposable
 {
     private readonly Lock _removing = new();

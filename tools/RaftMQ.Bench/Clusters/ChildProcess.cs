@@ -3,10 +3,7 @@ using RaftMQ.Bench.Measures;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>
-/// A process that the benchmark started. Its last lines of output are kept for error messages. It
-/// is ended by its process id.
-/// </summary>
+/// <summary>A process that the benchmark started. Its last lines of output are kept for error messages.</summary>
 internal sealed class ChildProcess : IStarted
 {
     private const int KeptLines = 40;
@@ -44,7 +41,6 @@ internal sealed class ChildProcess : IStarted
 
     public bool HasSucceeded => _process is { HasExited: true, ExitCode: 0 };
 
-    /// <summary>Its last lines of output.</summary>
     public string LastLines
     {
         get
@@ -56,17 +52,15 @@ internal sealed class ChildProcess : IStarted
         }
     }
 
-    /// <summary>The first line that it prints.</summary>
     public string WaitForFirstLine(TimeSpan timeout) =>
         _firstLine.Task.Wait(timeout)
             ? _firstLine.Task.Result
             : throw new BenchFailedException($"the process said nothing within {timeout.TotalSeconds} s");
 
-    /// <summary>Waits for its end.</summary>
-    /// <returns>Whether it has come in time.</returns>
+    /// <returns>Whether the process has exited within the timeout.</returns>
     public bool WaitForExit(TimeSpan timeout) => _process.WaitForExit(timeout);
 
-    /// <summary>Waits for its end and for all of its output, and returns the last lines.</summary>
+    /// <summary>Waits until the process has exited and its output is complete. Returns the last lines.</summary>
     public string ReadToEnd(TimeSpan timeout) =>
         _process.WaitForExitAsync().Wait(timeout)
             ? LastLines
@@ -82,7 +76,7 @@ internal sealed class ChildProcess : IStarted
         }
     }
 
-    /// <summary>Asks it to end, and kills it if it does not.</summary>
+    /// <summary>Asks the process to exit, and kills the process if it does not.</summary>
     public void Dispose()
     {
         // Called by the owner or by an interruption.

@@ -16,9 +16,7 @@ internal sealed class Cluster : IDisposable
 
     private readonly IStarted? _started;
 
-    /// <param name="ports">The client ports of the nodes.</param>
-    /// <param name="started">What this benchmark started for it, if anything; ended with the
-    /// cluster.</param>
+    /// <param name="started">The processes that the benchmark started, if any. They are stopped with the cluster.</param>
     public Cluster(IReadOnlyList<int> ports, IStarted? started)
     {
         Ports = ports;
@@ -31,10 +29,9 @@ internal sealed class Cluster : IDisposable
     /// <summary>The AMQP ports in the same order, if the benchmark chose them.</summary>
     public IReadOnlyList<int> AmqpPorts { get; init; } = [];
 
-    /// <summary>Starts `raftmq dev` and waits until every node answers and one leads.</summary>
+    /// <summary>Starts <c>raftmq dev</c> and waits until every node responds and a leader is elected.</summary>
     /// <param name="server">The path of raftmq.dll.</param>
-    /// <param name="nodes">How many nodes.</param>
-    /// <param name="data">The folder under which their data are put.</param>
+    /// <param name="data">The parent of the nodes' data folders.</param>
     public static Cluster Start(string server, int nodes, string data)
     {
         RequireServer(server);
@@ -71,9 +68,7 @@ internal sealed class Cluster : IDisposable
         }
     }
 
-    /// <summary>
-    /// Uses a running cluster. Its nodes have consecutive ports, starting with the port of the URL.
-    /// </summary>
+    /// <summary>Uses a running cluster. Its nodes have consecutive ports, starting with the port of the URL.</summary>
     public static Cluster Attach(Uri url, int nodes)
     {
         if (!url.IsLoopback)
@@ -86,7 +81,7 @@ internal sealed class Cluster : IDisposable
         return cluster;
     }
 
-    /// <summary>All nodes that answer.</summary>
+    /// <summary>The reports of all nodes that respond.</summary>
     public IReadOnlyList<NodeView> Views() => [.. Ports.Select(NodeView.Ask).OfType<NodeView>()];
 
     /// <summary>The leader. If two nodes claim to lead, the higher term wins.</summary>
@@ -95,7 +90,7 @@ internal sealed class Cluster : IDisposable
             .Where(view => view.Leads)
             .MaxBy(view => view.Term)!;
 
-    /// <summary>Waits until the answering nodes meet a condition.</summary>
+    /// <summary>Waits until the responding nodes meet a condition.</summary>
     public IReadOnlyList<NodeView> WaitUntil(Func<IReadOnlyList<NodeView>, bool> condition, TimeSpan timeout, string what)
     {
         long began = Stopwatch.GetTimestamp();
@@ -119,7 +114,7 @@ internal sealed class Cluster : IDisposable
         }
     }
 
-    /// <summary>Asks the leader to hand over to another node.</summary>
+    /// <summary>Asks the leader to transfer its leadership to another node.</summary>
     public void Transfer(NodeView leader)
     {
         using var connection = new HttpConnection(leader.Port, StartTimeout);
@@ -143,9 +138,7 @@ internal sealed class Cluster : IDisposable
 
     public void Dispose() => _started?.Dispose();
 
-    /// <summary>
-    /// Finds consecutive free ports below the ephemeral range, and returns the first.
-    /// </summary>
+    /// <summary>Finds consecutive free ports below the ephemeral range, and returns the first.</summary>
     public static int FreePorts(int count)
     {
         const int Attempts = 100;

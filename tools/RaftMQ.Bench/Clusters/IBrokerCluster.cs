@@ -1,8 +1,7 @@
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// Three nodes of an AMQP broker that can be started, killed and measured. The number of a node is
-/// its index in the lists.
+/// Three nodes of an AMQP broker that can be started, killed and measured. A node is identified by its index in the lists.
 /// </summary>
 internal interface IBrokerCluster : IDisposable
 {
@@ -15,10 +14,10 @@ internal interface IBrokerCluster : IDisposable
 
     IReadOnlyList<int> ProcessIds { get; }
 
-    /// <summary>Starts a killed node with its data. It does not wait for the node.</summary>
+    /// <summary>Restarts a killed node with its data, and returns at once.</summary>
     void Start(int node);
 
-    /// <summary>Ends a node like <c>kill -9</c>, and waits for its end.</summary>
+    /// <summary>Kills a node like <c>kill -9</c>, and waits until the process has exited.</summary>
     void Kill(int node);
 
     /// <summary>Waits until the queue has a leader and all nodes have applied its log.</summary>

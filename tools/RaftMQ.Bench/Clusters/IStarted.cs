@@ -1,11 +1,11 @@
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>What the benchmark started and ends.</summary>
+/// <summary>Processes that the benchmark has started and must stop.</summary>
 internal interface IStarted : IDisposable
 {
-    /// <summary>Whether one of its processes has ended unexpectedly.</summary>
+    /// <summary>Whether a process has exited unexpectedly.</summary>
     bool HasExited { get; }
 
-    /// <summary>Its last lines of output.</summary>
+    /// <summary>The last lines of the processes' output.</summary>
     string LastLines { get; }
 }

@@ -22,19 +22,16 @@ internal sealed class NodeSet : IStarted
 
     public IReadOnlyList<ServedNode> Nodes { get; }
 
-    /// <summary>The nodes as a cluster.</summary>
     public Cluster Cluster { get; }
 
     public bool HasExited => Nodes.Any(node => node.HasExited);
 
     public string LastLines => string.Join('\n', Nodes.Select(node => $"node {node.Id}:\n{node.LastLines}"));
 
-    /// <summary>Starts the nodes and waits until all are members and one leads.</summary>
+    /// <summary>Starts the nodes and waits until all are members and a leader is elected.</summary>
     /// <param name="server">The path of raftmq.dll.</param>
-    /// <param name="count">How many nodes.</param>
-    /// <param name="folder">Where their data and configurations are put.</param>
+    /// <param name="folder">The folder for the data and the configuration files.</param>
     /// <param name="tlsFolder">The certificates of all nodes; null for clear text.</param>
-    /// <param name="hasAmqp">Whether the nodes listen for AMQP clients.</param>
     public static NodeSet Start(string server, int count, string folder, string? tlsFolder = null, bool hasAmqp = false)
     {
         Cluster.RequireServer(server);

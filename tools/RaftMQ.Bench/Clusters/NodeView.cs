@@ -5,17 +5,12 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>A node as it reports itself (GET /v1/node).</summary>
-/// <param name="Port">Its client port.</param>
-/// <param name="Pid">Its process.</param>
-/// <param name="Phase">Its phase; "member" once it is a voter.</param>
+/// <param name="Port">The client port.</param>
+/// <param name="Phase">"member" once the node is a voter.</param>
 /// <param name="Role">"leader", "candidate" or "follower".</param>
-/// <param name="Term">Its term.</param>
-/// <param name="CommitIndex">What it knows to be committed.</param>
-/// <param name="AppliedIndex">What it has applied.</param>
-/// <param name="LogSyncs">How often it has made entries durable.</param>
-/// <param name="StateHash">The hash of its state: equal on all nodes at an equal applied
-/// index.</param>
-/// <param name="Messages">Messages waiting in all topics.</param>
+/// <param name="LogSyncs">How often the node has synced its log.</param>
+/// <param name="StateHash">Equal on all nodes at the same applied index.</param>
+/// <param name="Messages">The waiting messages of all topics.</param>
 internal sealed record NodeView(
     int Port,
     int Pid,
@@ -34,7 +29,7 @@ internal sealed record NodeView(
 
     public bool Leads => Role == "leader";
 
-    /// <summary>Asks a node; null if it does not respond.</summary>
+    /// <summary>Requests the report of a node; null if the node does not respond.</summary>
     public static NodeView? Ask(int port)
     {
         try

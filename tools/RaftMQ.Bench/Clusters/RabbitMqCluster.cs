@@ -40,7 +40,7 @@ internal sealed class RabbitMqCluster : IBrokerCluster
 
     /// <summary>Starts a new cluster and declares the queue.</summary>
     /// <param name="server">The path of rabbitmq-server.</param>
-    /// <param name="folder">Where the data are put.</param>
+    /// <param name="folder">The folder for the data.</param>
     public static async Task<IBrokerCluster> StartAsync(string server, string folder)
     {
         var cluster = new RabbitMqCluster(server, folder);
@@ -64,7 +64,7 @@ internal sealed class RabbitMqCluster : IBrokerCluster
 
     public void Dispose()
     {
-        // The data are deleted next, so a slow orderly stop has no use.
+        // The data is deleted next, so a slow graceful shutdown is not needed.
         Array.ForEach(_nodes, node => node.Kill());
         _portMapper.Kill();
     }

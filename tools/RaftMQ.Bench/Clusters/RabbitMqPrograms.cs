@@ -44,7 +44,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
         return Interruption.Undo(() => new ChildProcess(program, arguments, environment));
     }
 
-    /// <summary>Starts a node. It keeps all its files in the folder.</summary>
+    /// <summary>Starts a node that keeps all its files in <paramref name="folder"/>.</summary>
     public ChildProcess StartNode(string name, string folder, int distributionPort) =>
         Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
         {

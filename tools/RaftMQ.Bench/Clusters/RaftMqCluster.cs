@@ -2,7 +2,7 @@ namespace RaftMQ.Bench.Clusters;
 
 /// <summary>Three nodes of RaftMQ that listen for AMQP clients.</summary>
 /// <param name="server">The path of raftmq.dll.</param>
-/// <param name="folder">Where their data are put.</param>
+/// <param name="folder">The folder for the data.</param>
 internal sealed class RaftMqCluster(string server, string folder) : IBrokerCluster
 {
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(3);

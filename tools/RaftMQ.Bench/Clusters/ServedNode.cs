@@ -6,14 +6,11 @@ namespace RaftMQ.Bench.Clusters;
 /// One node in a process of its own (<c>raftmq serve</c>), which can be killed and started again on
 /// the same folder and port.
 /// </summary>
-/// <param name="program">The executable.</param>
-/// <param name="id">Its number.</param>
-/// <param name="port">Its client port.</param>
-/// <param name="configuration">Its configuration file.</param>
-/// <param name="dataFolder">Its data folder.</param>
+/// <param name="port">The client port.</param>
+/// <param name="configuration">The path of the configuration file.</param>
 internal sealed class ServedNode(string program, int id, int port, string configuration, string dataFolder)
 {
-    /// <summary>A regular stop takes about five seconds at most. This leaves a margin.</summary>
+    /// <summary>A graceful shutdown takes at most about five seconds. This timeout leaves a margin.</summary>
     private static readonly TimeSpan OrderlyEnd = TimeSpan.FromSeconds(15);
 
     private ChildProcess? _process;
@@ -26,12 +23,12 @@ internal sealed class ServedNode(string program, int id, int port, string config
 
     public int Pid => _process?.Id ?? throw new BenchFailedException($"node {Id} was not started");
 
-    /// <summary>Whether it ended by itself.</summary>
+    /// <summary>Whether the process has exited unexpectedly.</summary>
     public bool HasExited => _process is { HasExited: true };
 
     public string LastLines => _process?.LastLines ?? "";
 
-    /// <summary>Its last lines that hold one of these words.</summary>
+    /// <summary>The last lines of output that contain one of the words.</summary>
     public IEnumerable<string> LinesAbout(params string[] words) =>
         LastLines.Split('\n').Where(line => words.Any(word => line.Contains(word, StringComparison.Ordinal)));
 
@@ -43,22 +40,18 @@ internal sealed class ServedNode(string program, int id, int port, string config
         _process = Interruption.Undo(() => new ChildProcess(program, ["serve", "--config", configuration, "--supervised"]));
     }
 
-    /// <summary>Ends it as by <c>kill -9</c>.</summary>
+    /// <summary>Kills the process, like <c>kill -9</c>.</summary>
     public void Kill()
     {
         _process?.Kill();
         _process = null;
     }
 
-    /// <summary>
-    /// Suspends the process, like <c>kill -STOP</c>. Its connections stay open, but it does not
-    /// answer.
-    /// </summary>
+    /// <summary>Suspends the process, like <c>kill -STOP</c>. The connections stay open, but the node does not respond.</summary>
     public void Silence() => _ = Native.Kill(Pid, Native.SigStop);
 
     /// <summary>
-    /// Stops the node with SIGTERM and waits for its end. It transfers leadership and answers open
-    /// requests first.
+    /// Stops the node with SIGTERM and waits for its exit. The node first transfers leadership and responds to open requests.
     /// </summary>
     public void EndInOrder()
     {
@@ -72,6 +65,6 @@ internal sealed class ServedNode(string program, int id, int port, string config
         }
     }
 
-    /// <summary>Ends it, since the benchmark is over.</summary>
+    /// <summary>Stops the node at the end of the benchmark.</summary>
     public void Stop() => _process?.Dispose();
 }

@@ -6,12 +6,12 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>amqp</c>: the stock client of RabbitMQ with a cluster of this machine.</summary>
+/// <summary><c>amqp</c>: measures a local cluster with the stock client of RabbitMQ.</summary>
 internal static class AmqpCommand
 {
     private const int TlsConnections = 64;
 
-    /// <summary>The rows that count messages, by the name for <c>--only</c>.</summary>
+    /// <summary>The throughput measurements, by their names in <c>--only</c>.</summary>
     private static readonly Dictionary<string, AmqpThroughput> Counted = new()
     {
         ["publish"] = AmqpThroughput.Publish(100),
@@ -123,8 +123,7 @@ internal static class AmqpCommand
     private static int LeaderPort(Cluster cluster) =>
         cluster.AmqpPorts[cluster.Ports.ToList().IndexOf(cluster.Leader().Port)];
 
-    /// <summary>The processor time of all nodes and of this process, and the length of the
-    /// log.</summary>
+    /// <summary>The processor time of all nodes and of this process, and the length of the log.</summary>
     private static (TimeSpan Nodes, TimeSpan Own, double Entries) Usage(RaftMqCluster cluster) =>
         (ProcessorTime.Of(cluster.ProcessIds), Environment.CpuUsage.TotalTime, cluster.CommitIndex);
 }

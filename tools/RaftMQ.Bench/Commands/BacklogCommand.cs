@@ -6,19 +6,14 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>
-/// <c>backlog</c>: measures the memory and the disk space of a node per waiting message.
-/// </summary>
+/// <summary><c>backlog</c>: measures the memory and the disk space of a node per waiting message.</summary>
 internal static class BacklogCommand
 {
     private const int Million = 1_000_000;
     private const long MaxBytesForAMillion = 200 * Million;
     private const long MaxBytesForTenMillion = 1L << 30;
 
-    /// <summary>
-    /// A generous estimate of the disk overhead per message, including records and temporary
-    /// copies.
-    /// </summary>
+    /// <summary>A generous estimate of the disk overhead per message, including records and temporary copies.</summary>
     private const int DiskBytesBeside = 400;
 
     private static readonly TimeSpan ApplyTimeout = TimeSpan.FromMinutes(2);
@@ -86,8 +81,8 @@ internal static class BacklogCommand
         AddAim(report, messages, bytes, highest);
     }
 
-    /// <summary>A row for each node.</summary>
-    /// <returns>The highest RSS of all.</returns>
+    /// <summary>Reports one row for each node.</summary>
+    /// <returns>The highest RSS of all nodes.</returns>
     private static long Add(Report report, NodeSet nodes, IReadOnlyList<NodeView> views, string moment)
     {
         long highest = 0;
@@ -133,9 +128,7 @@ internal static class BacklogCommand
         }
     }
 
-    /// <summary>
-    /// The measured value, with a remark if the run had fewer messages than the aim assumes.
-    /// </summary>
+    /// <summary>The measured value, with a remark if the measurement had fewer messages than the target assumes.</summary>
     private static string Found(long highest, int messages, int aimed) =>
         messages < aimed ? $"{Report.Mb(highest)}, with {messages:#,0} messages; the aim is for {aimed:#,0}" : Report.Mb(highest);
 }

@@ -17,7 +17,7 @@ internal static class CatchUpCommand
     private const int Nodes = 3;
     private const int Megabyte = 1_000_000;
 
-    /// <summary>Disk bytes per byte of message text: the log and temporary copies.</summary>
+    /// <summary>Disk bytes per byte of payload, including the log and temporary copies.</summary>
     private const double DiskShare = 2.5;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);

@@ -7,11 +7,10 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>The steps of <c>compare</c>. They are the same for each broker.</summary>
-/// <param name="table">Gets the figures.</param>
 /// <param name="data">Where the folders of the clusters are created.</param>
 /// <param name="duration">The length of each load and of its warm-up.</param>
 /// <param name="kills">How often the leader is killed.</param>
-/// <param name="backlog">How many messages the backlog has.</param>
+/// <param name="backlog">The size of the backlog, in messages.</param>
 internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeSpan duration, int kills, int backlog)
 {
     private const int LatencyRounds = 15;
@@ -24,7 +23,7 @@ internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeS
     /// <summary>The time without load before memory is read.</summary>
     public TimeSpan Rest => 2 * duration;
 
-    /// <summary>Fills one column. Memory has a new cluster, so earlier load adds nothing.</summary>
+    /// <summary>Fills one column. Memory is measured on a new cluster, so that earlier load has no effect.</summary>
     public async Task MeasureAsync(ComparedBroker broker)
     {
         table.SelectColumn(broker.Name);

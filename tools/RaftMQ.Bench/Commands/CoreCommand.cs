@@ -5,10 +5,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>
-/// <c>core</c>: measures proposals per second and their allocations, with three cores in one
-/// thread.
-/// </summary>
+/// <summary><c>core</c>: measures proposals per second and their allocations, with three Raft cores in one thread.</summary>
 internal static class CoreCommand
 {
     private const int PayloadBytes = 100;

@@ -10,9 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>echo</c>: an HTTP server that only reads the request and sends a fixed answer. It is the
-/// baseline for all HTTP figures. It runs as a child process and ends when its standard input
-/// closes.
+/// <c>echo</c>: an HTTP server that only reads the request and sends a fixed response. The server is the baseline for all HTTP
+/// figures. It runs as a child process and exits when its standard input closes.
 /// </summary>
 internal static class EchoCommand
 {

@@ -7,19 +7,16 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>failover</c>: kills the leader repeatedly under load, and measures the time without
-/// acknowledged writes. Afterwards every acknowledged message must be popped exactly once.
-/// <c>--silent</c> suspends the leader, and kills it only when another node leads. <c>--orderly</c>
-/// stops it, and <c>--transfer</c> transfers leadership. With these two, no request may fail on a
-/// node that keeps running.
+/// <c>failover</c>: kills the leader repeatedly under load, and measures the time without acknowledged writes. Afterwards every
+/// acknowledged message must be popped exactly once. <c>--silent</c> suspends the leader, and kills it only when another node
+/// leads. <c>--orderly</c> stops the leader with SIGTERM, and <c>--transfer</c> transfers leadership. With these two options, no
+/// request may fail on a node that keeps running.
 /// </summary>
 internal static class FailoverCommand
 {
     private const string Topic = "failover";
 
-    /// <summary>
-    /// A kill is over when this many writes have been acknowledged after it and all nodes are back.
-    /// </summary>
+    /// <summary>A round ends when this many writes were acknowledged after the kill and all nodes are back.</summary>
     private const int WritesAfterKill = 200;
 
     private enum Way
@@ -242,9 +239,7 @@ internal static class FailoverCommand
         }
     }
 
-    /// <summary>
-    /// Before the messages are counted, all nodes must have the same applied index and state hash.
-    /// </summary>
+    /// <summary>Before the messages are counted, all nodes must have the same applied index and state hash.</summary>
     private static void WaitUntilEqual(Cluster cluster) =>
         cluster.WaitUntil(
             views =>

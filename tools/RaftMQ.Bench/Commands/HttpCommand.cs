@@ -9,10 +9,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>
-/// <c>http</c>: measures PUT /message on a local cluster, compared with a disk sync and an HTTP
-/// round trip.
-/// </summary>
+/// <summary><c>http</c>: measures PUT /message on a local cluster, compared with a disk sync and an HTTP round trip.</summary>
 internal static class HttpCommand
 {
     private const string Topic = "bench";
@@ -27,7 +24,7 @@ internal static class HttpCommand
         Any,
     }
 
-    /// <summary>New connections need this time before their requests count.</summary>
+    /// <summary>Requests are not counted during this time, while the connections are being opened.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(0.5);
 
     public static Command Build()
@@ -97,9 +94,7 @@ internal static class HttpCommand
         return command;
     }
 
-    /// <summary>
-    /// What a write must cost at least: one HTTP round trip and one sync, in milliseconds.
-    /// </summary>
+    /// <summary>Measures the minimum cost of a write, in milliseconds: one HTTP round trip and one sync.</summary>
     private static double MeasureFloor(Report report, string folder, int connections, int nodes)
     {
         report.Add("data on", "fileSystem", new DriveInfo(folder).DriveFormat);
@@ -134,7 +129,7 @@ internal static class HttpCommand
         report.Row("", "closed loop: each connection sends its next request when it has its answer");
     }
 
-    /// <summary>How many messages one sync of the leader stored, warm-up included.</summary>
+    /// <summary>Reports the messages per sync of the leader, including the warm-up.</summary>
     private static void AddGroupCommit(Report report, NodeView before, NodeView after, TimeSpan duration)
     {
         if (after.Pid != before.Pid)

@@ -7,7 +7,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>metrics</c>: what metrics add to a publish, and how long a scrape takes.</summary>
+/// <summary><c>metrics</c>: the processor time that metrics add to a publish, and the duration of a scrape.</summary>
 internal static class MetricsCommand
 {
     private const string Switch = "RAFTMQ_METRICS_ENABLED";
@@ -43,12 +43,11 @@ internal static class MetricsCommand
             {
                 using NodeSet off = Start(arguments.GetRequiredValue(server), folder, hasMetrics: false);
 
-                // The runtime needs many seconds under load until it has optimised the code. That
-                // includes the code of a scrape, which it optimises after 30 calls.
+                // The JIT needs many seconds under load to optimise the code. It optimises the code of a scrape after 30 calls.
                 int clients = arguments.GetValue(connections);
                 MeasureScraped(off, on, clients, TimeSpan.FromSeconds(arguments.GetValue(warmUp)), WarmUpScrapes);
 
-                // One scrape in each pair is more often than usual.
+                // One scrape in each pair is a higher rate than usual in production.
                 var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
                 PairedCpu.Compare(
                     report, arguments.GetValue(pairs), _ => MeasureScraped(off, on, clients, duration, scrapes: 1), AimPercent);
@@ -70,7 +69,7 @@ internal static class MetricsCommand
         return nodes;
     }
 
-    /// <summary>Runs a pair, and scrapes each node with metrics in its first half.</summary>
+    /// <summary>Measures one pair. During the first half, scrapes each node that has metrics.</summary>
     private static (double, double) MeasureScraped(NodeSet off, NodeSet on, int connections, TimeSpan duration, int scrapes)
     {
         var scraper = Task.Run(async () =>
@@ -114,7 +113,7 @@ internal static class MetricsCommand
         }
     }
 
-    /// <returns>The bytes of the answer.</returns>
+    /// <returns>The size of the response in bytes.</returns>
     private static long Scrape(int port, string query)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{port}/metrics{query}");

@@ -34,7 +34,7 @@ internal static class NeighboursCommand
             using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
             var report = new Report($"neighbours --nodes {arguments.GetValue(nodes)} --heap {arguments.GetValue(heap)}");
 
-            // The nodes inherit the limit. This process has read its own already.
+            // The nodes inherit the heap limit. This process is not affected, because the runtime reads the limit at start-up.
             string limit = ((long)arguments.GetValue(heap) << 20).ToString("X", CultureInfo.InvariantCulture);
             Environment.SetEnvironmentVariable("DOTNET_GCHeapHardLimit", limit);
             foreach (string load in NoisyTenant.Loads.Keys.Where(name => name == (arguments.GetValue(only) ?? name)))
@@ -96,7 +96,9 @@ internal static class NeighboursCommand
         return latency;
     }
 
-    /// <summary>A latency counts from when the publish was due, so a stall counts for each publish that it delays.</summary>
+    /// <summary>
+    /// Latency is measured from the scheduled time of a publish, so a stall counts for each publish that it delays.
+    /// </summary>
     private static LatencyHistogram Publish(int port, CancellationToken end)
     {
         using var client = new QueueClient(port);

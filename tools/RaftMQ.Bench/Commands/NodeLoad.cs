@@ -5,13 +5,13 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>Load that several commands put on nodes, with its progress and its rows.</summary>
+/// <summary>The load that several commands share, with its progress line and its rows in the report.</summary>
 internal static class NodeLoad
 {
-    /// <summary>The topic that everything goes through.</summary>
+    /// <summary>The topic for all messages.</summary>
     public const string Topic = "bench";
 
-    /// <summary>Runs to the end while its progress is shown.</summary>
+    /// <summary>Sends all traffic and shows the progress.</summary>
     public static TrafficResult Run(Traffic traffic, string doing, long messages)
     {
         using var progress = new Progress(doing, messages, () => traffic.Published);

@@ -6,9 +6,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>The measurements of <c>queues</c>, on one cluster.</summary>
-/// <param name="report">Gets the rows.</param>
 /// <param name="port">The leader's client port.</param>
-/// <param name="connections">Requests under way at a time.</param>
+/// <param name="connections">The number of requests in flight.</param>
 /// <param name="duration">How long each row is measured.</param>
 /// <param name="messages">The size of a large backlog.</param>
 internal sealed class QueuesBenchmark(Report report, int port, int connections, TimeSpan duration, int messages)
@@ -19,10 +18,12 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
     private const int KeyedPerSecond = 5_000;
     private const int LongMs = 3_600_000;
 
-    /// <summary>Few connections work beside a large change, so that CPU time is left.</summary>
+    /// <summary>
+    /// Only a few connections send requests during a bulk operation, so that CPU time is left for the operation.
+    /// </summary>
     private const int LiveConnections = 4;
 
-    /// <summary>A backlog and many queues may cost so much throughput (engine.md).</summary>
+    /// <summary>A backlog or many queues may reduce the throughput by at most this factor (engine.md).</summary>
     private const double MaxSlowdown = 1.2;
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(50);
@@ -31,7 +32,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
 
     private double _perSecond;
 
-    /// <summary>Each kind of request, with one message and with 100.</summary>
+    /// <summary>Measures each kind of request, with one message and with 100.</summary>
     public void MeasureRequests()
     {
         Create(Live);
@@ -50,7 +51,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         }
     }
 
-    /// <summary>Publishes that each have a new request key.</summary>
+    /// <summary>Measures publishes that each have a new idempotency key.</summary>
     public void MeasureKeys()
     {
         LoadResult load = Run((client, lane, count) => client.PublishWithKey(Live, $"{lane}-{count}"));
@@ -59,7 +60,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         Purge(Live);
     }
 
-    /// <summary>The same work spread over more and more queues.</summary>
+    /// <summary>Measures the same load with a growing number of queues.</summary>
     public void MeasureManyQueues()
     {
         foreach (int queues in (int[])[1, 1_000, 10_000])
@@ -71,7 +72,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         }
     }
 
-    /// <summary>Work in a queue that is empty, has a backlog, and has held messages.</summary>
+    /// <summary>Measures the same load in an empty queue, with a backlog, and with unacknowledged messages.</summary>
     public void MeasureBacklog()
     {
         Create(Large);
@@ -83,7 +84,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         Compare($"work, {many} are held", "held", Run((client, _, _) => Work(client, Large, 1)), isFirst: false);
     }
 
-    /// <summary>Live traffic while something happens to a million messages at once.</summary>
+    /// <summary>Measures live traffic during bulk operations on a million messages.</summary>
     public void MeasureLargeChanges()
     {
         using var live = new QueueLoad(port, LiveConnections, (client, _, _) => Work(client, Live, 1));
@@ -178,7 +179,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
     private void Fill(string queue) =>
         All(messages / QueueClient.LargestBatch, (client, _) => client.Publish(queue, QueueClient.LargestBatch));
 
-    /// <summary>Does something so many times, with a few connections.</summary>
+    /// <summary>Repeats an action on eight connections, <paramref name="times"/> in total.</summary>
     private void All(int times, Action<QueueClient, int> action) => QueueLoad.Repeat(port, connections: 8, times, action);
 
     private LoadResult Run(QueueStep step)
@@ -216,7 +217,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         change();
         TimeSpan took = Stopwatch.GetElapsedTime(began);
 
-        // What the change leaves to do may show itself a little later.
+        // The background work of the operation may cause latency a little later.
         Thread.Sleep(TimeSpan.FromSeconds(1));
         LoadResult during = live.Take();
         report.Add(name, $"{key}Seconds", took.TotalSeconds, "s", "0.00");

@@ -9,8 +9,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>restart</c>: kills and restarts a node, and measures the time until it is a member and
-/// answers. It does so after much traffic through an empty queue, and with a large backlog.
+/// <c>restart</c>: kills and restarts a node, and measures the time until the node is a member and responds. There are two cases:
+/// after much traffic through an empty queue, and with a large backlog.
 /// </summary>
 internal static class RestartCommand
 {
@@ -140,7 +140,7 @@ internal static class RestartCommand
         report.Record(key, times.Max().TotalSeconds);
     }
 
-    /// <summary>How long after its start the condition holds.</summary>
+    /// <summary>Returns the time from the start of the node until the condition holds.</summary>
     private static TimeSpan WaitUntil(ServedNode node, long began, Func<bool> condition)
     {
         while (!condition())
@@ -173,9 +173,9 @@ internal static class RestartCommand
         }
     }
 
-    /// <param name="Key">Its name for programs and folders.</param>
-    /// <param name="Name">What the messages do.</param>
+    /// <param name="Key">The name in the JSON output and in folder names.</param>
+    /// <param name="Name">Says in the report what happens to the messages.</param>
     /// <param name="Plan">The load before the first kill.</param>
-    /// <param name="Aim">How long a start may take.</param>
+    /// <param name="Aim">The target for the start-up time.</param>
     private sealed record RestartPart(string Key, string Name, TrafficPlan Plan, TimeSpan Aim);
 }

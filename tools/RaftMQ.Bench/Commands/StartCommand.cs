@@ -9,9 +9,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>start</c>: measures the time from the start of a process to its first answer. It alternates
-/// between a node (<c>GET /status</c>) and an empty ASP.NET Core app. It also measures when the
-/// single node becomes leader.
+/// <c>start</c>: measures the time from the start of a process to its first response, in turn for a node (<c>GET /status</c>) and
+/// for an empty ASP.NET Core app. Also measures when the single node becomes leader.
 /// </summary>
 internal static class StartCommand
 {

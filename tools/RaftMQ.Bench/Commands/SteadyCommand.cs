@@ -7,16 +7,12 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>
-/// <c>steady</c>: gigabytes pass through a small backlog: does the folder stay small?
-/// </summary>
+/// <summary><c>steady</c>: checks that the data folders stay small while gigabytes pass through a small backlog.</summary>
 internal static class SteadyCommand
 {
     private const long AimBytes = 300_000_000;
 
-    /// <summary>
-    /// The aim assumes a nearly empty queue. The size of a larger backlog is added to it.
-    /// </summary>
+    /// <summary>The target assumes a nearly empty queue, and is not checked with a larger backlog than this.</summary>
     private const int MaxMegabytesOfAim = 10;
 
     private const int Megabyte = 1_000_000;
@@ -137,9 +133,8 @@ internal static class SteadyCommand
         }
     }
 
-    /// <param name="Messages">How many pass.</param>
-    /// <param name="Waiting">How many wait meanwhile.</param>
-    /// <param name="MessageBytes">The size of each.</param>
-    /// <param name="Connections">How many requests are under way at a time.</param>
+    /// <param name="Messages">The number of messages that pass through the queue.</param>
+    /// <param name="Waiting">The size of the backlog, in messages.</param>
+    /// <param name="Connections">The number of requests in flight.</param>
     private sealed record SteadyBenchmark(long Messages, long Waiting, int MessageBytes, int Connections);
 }

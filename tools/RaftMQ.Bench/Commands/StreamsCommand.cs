@@ -70,7 +70,7 @@ internal static class StreamsCommand
         return nodes;
     }
 
-    /// <summary>Every node has streams, so each one takes samples. That costs most.</summary>
+    /// <summary>Opens streams on every node, so every node takes samples. This is the most expensive case.</summary>
     private static (double, double) MeasureWithStreams(PairedCpu cpu, NodeSet without, NodeSet with)
     {
         using var listeners = new EventListeners(with.Cluster.Ports, Streams, NodeLoad.Topic);

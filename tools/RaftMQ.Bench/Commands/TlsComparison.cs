@@ -10,8 +10,8 @@ namespace RaftMQ.Bench.Commands;
 /// TLS, the clients log in with a password.
 /// </summary>
 /// <param name="server">The path of raftmq.dll.</param>
-/// <param name="nodes">How many nodes each cluster has.</param>
-/// <param name="folder">Where their data are put.</param>
+/// <param name="nodes">The number of nodes in each cluster.</param>
+/// <param name="folder">The folder for the data.</param>
 internal sealed class TlsComparison(string server, int nodes, string folder)
 {
     /// <summary>The user that logs in.</summary>
@@ -21,14 +21,15 @@ internal sealed class TlsComparison(string server, int nodes, string folder)
     private const int Pairs = 11;
 
     /// <summary>
-    /// Measures the two clusters in turn, and reports the medians. One long run of each would
-    /// mostly show how the speed of a shared machine has changed in between.
+    /// Measures the two clusters in turn, and reports the medians. One long measurement of each cluster would mostly show how the
+    /// speed of a shared machine has changed in between.
     /// </summary>
-    /// <param name="report">Gets the figures.</param>
-    /// <param name="warmUp">The time of load on each cluster before the pairs.</param>
-    /// <param name="duration">The length of each run.</param>
-    /// <param name="measure">Puts load on a cluster for a time, and returns its messages per
-    /// second. It gets the password of <see cref="User"/>, or null for clear text.</param>
+    /// <param name="warmUp">The duration of the load on each cluster before the first pair of measurements.</param>
+    /// <param name="duration">The length of each measurement.</param>
+    /// <param name="measure">
+    /// Puts load on a cluster for a time, and returns the messages per second. The function gets the password of
+    /// <see cref="User"/>, or null for clear text.
+    /// </param>
     public async Task RunAsync(
         Report report, TimeSpan warmUp, TimeSpan duration, Func<Cluster, string?, TimeSpan, Task<double>> measure)
     {

@@ -12,7 +12,7 @@ namespace RaftMQ.Bench.Load;
 /// </summary>
 internal sealed class AmqpClient : IAsyncDisposable
 {
-    /// <summary>How long a server may take to finish after the time for a load.</summary>
+    /// <summary>How long to wait for the server after the end of a load.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private static readonly BasicProperties Persistent = new() { Persistent = true };
@@ -24,13 +24,12 @@ internal sealed class AmqpClient : IAsyncDisposable
     private AmqpClient(IConnection connection, IChannel channel, string queue) =>
         (_connection, _channel, _queue) = (connection, channel, queue);
 
-    /// <summary>The version and the platform that the server has named.</summary>
+    /// <summary>The version and the platform that the server reports.</summary>
     public string ServerVersion => $"{ServerProperty("version")} on {ServerProperty("platform")}";
 
     /// <summary>Connects to a server of this machine, and declares a replicated queue.</summary>
     /// <param name="port">The AMQP port.</param>
-    /// <param name="queue">The name of the queue.</param>
-    /// <param name="login">The user for a port with TLS; null for clear text and the guest.</param>
+    /// <param name="login">The user for a port with TLS; null for clear text and the user guest.</param>
     public static async Task<AmqpClient> ConnectAsync(int port, string queue, (string User, string Password)? login = null)
     {
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = port, AutomaticRecoveryEnabled = false };
@@ -38,7 +37,7 @@ internal sealed class AmqpClient : IAsyncDisposable
         {
             (factory.UserName, factory.Password) = login.Value;
 
-            // The benchmark has made the authority itself, and the system does not know it.
+            // The benchmark has created its own certificate authority, which the system does not trust.
             factory.Ssl = new SslOption("localhost", enabled: true)
             {
                 AcceptablePolicyErrors = SslPolicyErrors.RemoteCertificateChainErrors,
@@ -61,12 +60,10 @@ internal sealed class AmqpClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Publishes messages for a while.</summary>
+    /// <summary>Publishes messages for the given time.</summary>
     /// <param name="bytes">The size of a body.</param>
-    /// <param name="inFlight">The most messages that wait for their confirm.</param>
-    /// <param name="duration">How long.</param>
-    /// <param name="onConfirm">Is called for each confirm, with the time of its publish.</param>
-    /// <returns>How many, and in which time.</returns>
+    /// <param name="inFlight">The maximum number of unconfirmed messages.</param>
+    /// <param name="onConfirm">Called for each confirm, with the timestamp of the publish.</param>
     public Task<(long Messages, TimeSpan Elapsed)> PublishAsync(
         int bytes, int inFlight, TimeSpan duration, Action<long>? onConfirm = null) =>
         PublishUntilAsync(bytes, inFlight, duration, long.MaxValue, onConfirm).WaitAsync(duration + Patience);
@@ -75,13 +72,11 @@ internal sealed class AmqpClient : IAsyncDisposable
     public Task FillAsync(int bytes, int inFlight, long messages, TimeSpan timeout, Action<long>? onConfirm = null) =>
         PublishUntilAsync(bytes, inFlight, TimeSpan.MaxValue, messages, onConfirm).WaitAsync(timeout);
 
-    /// <summary>How many messages wait in the queue.</summary>
+    /// <summary>The number of ready messages in the queue.</summary>
     public Task<uint> CountAsync() => _channel.MessageCountAsync(_queue);
 
-    /// <summary>Receives messages, and acknowledges each by itself.</summary>
-    /// <param name="prefetch">The most messages that are not acknowledged.</param>
-    /// <param name="duration">How long. It ends earlier when the queue is empty.</param>
-    /// <returns>How many, and in which time.</returns>
+    /// <summary>Consumes messages, and acknowledges each message separately.</summary>
+    /// <param name="duration">The maximum time. The method returns earlier when the queue is empty.</param>
     public async Task<(long Messages, TimeSpan Elapsed)> ConsumeAsync(ushort prefetch, TimeSpan duration)
     {
         long left = await CountAsync();
@@ -108,7 +103,6 @@ internal sealed class AmqpClient : IAsyncDisposable
         return (received, elapsed);
     }
 
-    /// <summary>Removes all messages.</summary>
     public Task PurgeAsync() => _channel.QueuePurgeAsync(_queue);
 
     public async ValueTask DisposeAsync()

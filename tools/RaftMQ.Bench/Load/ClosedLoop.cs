@@ -4,10 +4,10 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>What a closed loop measured.</summary>
-/// <param name="Connections">How many requests were under way at a time.</param>
-/// <param name="Seconds">How long it ran.</param>
-/// <param name="Latency">The latencies of the requests that were answered as expected.</param>
-/// <param name="Statuses">All other answers by status, and lost connections as 0.</param>
+/// <param name="Connections">The number of requests in flight.</param>
+/// <param name="Seconds">The duration of the measurement.</param>
+/// <param name="Latency">The latencies of the requests that got the expected status.</param>
+/// <param name="Statuses">The counts of all other responses, by status. Status 0 stands for a lost connection.</param>
 internal sealed record LoadResult(
     int Connections,
     double Seconds,
@@ -20,21 +20,17 @@ internal sealed record LoadResult(
 }
 
 /// <summary>
-/// A closed loop: each connection has a thread, and sends its next request after the last answer. A
-/// stalled server therefore gets fewer requests, and the percentiles leave out those that were not
-/// sent (coordinated omission).
+/// A closed loop: each connection has a thread, and sends its next request after the last response. So a stalled server gets
+/// fewer requests, and the percentiles miss the requests that were not sent (coordinated omission).
 /// </summary>
 internal static class ClosedLoop
 {
     private const int StackBytes = 256 * 1024;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
-    /// <param name="ports">The ports, taken in turn by the connections.</param>
-    /// <param name="request">What each of them sends.</param>
-    /// <param name="expected">The status that counts as done.</param>
-    /// <param name="connections">How many.</param>
-    /// <param name="warmUp">Run before anything is counted.</param>
-    /// <param name="duration">How long to measure.</param>
+    /// <param name="ports">The connections use these ports round-robin.</param>
+    /// <param name="expected">The status of a successful request.</param>
+    /// <param name="warmUp">The time before requests are counted.</param>
     public static LoadResult Run(
         IReadOnlyList<int> ports,
         byte[] request,
@@ -77,9 +73,7 @@ internal static class ClosedLoop
     /// <summary>One connection and its thread.</summary>
     private sealed class Lane(int port, byte[] request, int expected, long begin, long end)
     {
-        /// <summary>
-        /// After a lost connection or a refusal, so that an error does not become a busy loop.
-        /// </summary>
+        /// <summary>The pause after a lost connection or a refusal, so that an error does not cause a busy loop.</summary>
         private static readonly TimeSpan PauseAfterError = TimeSpan.FromMilliseconds(10);
 
         private HttpConnection? _connection;

@@ -13,22 +13,19 @@ internal sealed record Account(long Sent, long Acknowledged, long Refused, long 
     /// <summary>Popped more than once. Must be 0.</summary>
     public long Twice { get; init; }
 
-    /// <summary>Refused for certain, and popped. Must be 0.</summary>
+    /// <summary>Definitely refused, but popped. Must be 0.</summary>
     public long RefusedButStored { get; init; }
 
     /// <summary>Popped, and never sent. Must be 0.</summary>
     public long Strange { get; init; }
 
-    /// <summary>Of unknown outcome, and popped: they had been stored.</summary>
+    /// <summary>The outcome of the publish was unknown, and the message was popped. This is allowed.</summary>
     public long UnknownButStored { get; init; }
 
     public bool IsClean => Lost == 0 && Twice == 0 && RefusedButStored == 0 && Strange == 0;
 }
 
-/// <summary>
-/// Pops topics until they are empty, over several connections, and compares with what the writers
-/// know.
-/// </summary>
+/// <summary>Drains topics over several connections, and compares the messages with the ledgers of the writers.</summary>
 internal static class Drain
 {
     private const int Connections = 16;
@@ -90,7 +87,7 @@ internal static class Drain
                 case 404:
                     return;
                 case 429 or 503:
-                    // Definitely not popped: ask again.
+                    // No message was popped, so a retry is safe.
                     Thread.Sleep(5);
                     break;
                 default:

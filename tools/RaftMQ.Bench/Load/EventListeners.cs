@@ -7,17 +7,16 @@ internal sealed class EventListeners : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task[] _reading;
 
-    /// <summary>Opens the streams, and waits until all have begun.</summary>
-    /// <param name="ports">The nodes, which get the streams in turn.</param>
-    /// <param name="count">How many streams.</param>
-    /// <param name="queue">The queue that they follow.</param>
+    /// <summary>Opens the streams, and waits until all have started.</summary>
+    /// <param name="ports">The streams use these ports round-robin.</param>
+    /// <param name="queue">The queue whose events the streams report.</param>
     public EventListeners(IReadOnlyList<int> ports, int count, string queue) => _reading =
     [
         .. Enumerable.Range(0, count).Select(i => ReadAsync(
             _http.GetStreamAsync($"http://127.0.0.1:{ports[i % ports.Count]}/v1/events?queue={queue}").GetAwaiter().GetResult())),
     ];
 
-    /// <summary>Whether no stream has ended.</summary>
+    /// <summary>Whether all streams are still open.</summary>
     public bool AreOpen => !_reading.Any(reading => reading.IsCompleted);
 
     public void Dispose()

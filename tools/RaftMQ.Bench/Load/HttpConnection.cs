@@ -6,10 +6,8 @@ using System.Text;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>
-/// An answer: its status, its body, and whether the server closes the connection after it. The body
-/// is valid until the next request.
-/// </summary>
+/// <summary>An HTTP response. The body is valid until the next request.</summary>
+/// <param name="IsLast">Whether the server closes the connection after this response.</param>
 internal readonly record struct ParsedResponse(int Status, ReadOnlyMemory<byte> Body, bool IsLast);
 
 /// <summary>
@@ -45,7 +43,7 @@ internal sealed class HttpConnection : IDisposable
         }
     }
 
-    /// <summary>A request as it goes over the wire.</summary>
+    /// <summary>Encodes a request.</summary>
     public static byte[] Request(
         string method, string target, string? json = null, string? idempotencyKey = null, string headerLines = "")
     {
@@ -56,11 +54,9 @@ internal sealed class HttpConnection : IDisposable
         return [.. Encoding.ASCII.GetBytes(head), .. body];
     }
 
-    /// <summary>Sends a request and waits for its answer.</summary>
-    /// <exception cref="SocketException">The connection failed or the time-out passed; what became
-    /// of the request is unknown.</exception>
-    /// <exception cref="IOException">The other end closed the connection, or what it sent is not
-    /// understood here.</exception>
+    /// <summary>Sends a request and waits for the response.</summary>
+    /// <exception cref="SocketException">The connection failed or timed out. The outcome of the request is unknown.</exception>
+    /// <exception cref="IOException">The server closed the connection, or the response cannot be parsed.</exception>
     public ParsedResponse Exchange(ReadOnlySpan<byte> request)
     {
         Send(request);
@@ -101,7 +97,7 @@ internal sealed class HttpConnection : IDisposable
             _buffer.AsSpan(0, headEnd).IndexOf("\r\nConnection: close\r\n"u8) >= 0);
     }
 
-    /// <summary>Whether the server has closed the connection since the last answer.</summary>
+    /// <summary>Whether the server has closed the connection since the last response.</summary>
     public bool IsClosed => _socket.Poll(0, SelectMode.SelectRead) && _socket.Available == 0;
 
     public void Dispose()

@@ -4,9 +4,8 @@ using System.Numerics;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// Latencies in buckets of at most 1 % width (128 to each power of two of nanoseconds), so that
-/// memory is bounded and percentiles are exact enough. One thread records; another may merge when
-/// it has ended.
+/// Counts latencies in buckets that are at most 1 % wide (128 for each power of two of nanoseconds). So memory is bounded and
+/// percentiles are exact enough. One thread records. Another thread may merge the histogram after the recording has ended.
 /// </summary>
 internal sealed class LatencyHistogram
 {

@@ -15,9 +15,9 @@ internal sealed class NoisyTenant
     private readonly ConnectionFactory _factory;
 
     /// <summary>Creates the virtual host.</summary>
-    /// <param name="httpPort">A node.</param>
-    /// <param name="amqpPort">The same node.</param>
-    /// <param name="duration">How long a load goes on after it has declared its topology.</param>
+    /// <param name="httpPort">The HTTP port of a node.</param>
+    /// <param name="amqpPort">The AMQP port of the same node.</param>
+    /// <param name="duration">How long a load continues after the topology is declared.</param>
     public NoisyTenant(int httpPort, int amqpPort, TimeSpan duration)
     {
         (_httpPort, _duration) = (httpPort, duration);
@@ -32,7 +32,7 @@ internal sealed class NoisyTenant
         client.Send(HttpConnection.Request("PUT", $"/v1/vhosts/{VirtualHost}", "{}"));
     }
 
-    /// <summary>The loads by name. Each returns what it has achieved.</summary>
+    /// <summary>The loads by name. Each load returns a description of what it has achieved.</summary>
     public static IReadOnlyDictionary<string, Func<NoisyTenant, Task<string>>> Loads { get; } =
         new OrderedDictionary<string, Func<NoisyTenant, Task<string>>>
         {
@@ -42,7 +42,7 @@ internal sealed class NoisyTenant
             ["headers"] = tenant => tenant.CompareHeadersAsync(),
         };
 
-    /// <summary>Requests of 1,000 messages to 4,000 queues.</summary>
+    /// <summary>Publishes 1,000 messages per request to 4,000 queues.</summary>
     private async Task<string> FanOutAsync()
     {
         await using IConnection connection = await _factory.CreateConnectionAsync();
@@ -51,7 +51,7 @@ internal sealed class NoisyTenant
         return PublishAgainAndAgain("broadcast", messages: 1_000);
     }
 
-    /// <summary>One message, which becomes 16 in each of seven layers.</summary>
+    /// <summary>Publishes one message. Each of seven layers of dead-letter queues multiplies the messages by 16.</summary>
     private async Task<string> MultiplyDeadLettersAsync()
     {
         const int Layers = 7;
@@ -88,7 +88,7 @@ internal sealed class NoisyTenant
             }
             catch (OperationInterruptedException refusal) when (refusal.ShutdownReason?.ReplyCode == Constants.PreconditionFailed)
             {
-                // The virtual host has used up its share.
+                // The virtual host has reached its quota.
             }
 
             return count;
@@ -98,7 +98,7 @@ internal sealed class NoisyTenant
         return $"{declared.Sum():N0} queues";
     }
 
-    /// <summary>Requests of 200 messages to 200 bindings with 1,500 arguments each.</summary>
+    /// <summary>Publishes 200 messages per request to 200 bindings with 1,500 arguments each.</summary>
     private async Task<string> CompareHeadersAsync()
     {
         await using IConnection connection = await _factory.CreateConnectionAsync();
@@ -117,7 +117,7 @@ internal sealed class NoisyTenant
         }
         catch (OperationInterruptedException refusal) when (refusal.ShutdownReason?.ReplyCode == Constants.PreconditionFailed)
         {
-            // The virtual host has used up its share.
+            // The virtual host has reached its quota.
         }
 
         return $"{bound} bindings, {PublishAgainAndAgain("picky", messages: 200)}";

@@ -4,10 +4,10 @@ using System.Text.Json;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>Uses queues over HTTP with one connection. One thread at a time.</summary>
+/// <summary>A client of the HTTP queue API with one connection. Not thread-safe.</summary>
 internal sealed class QueueClient(int port) : IDisposable
 {
-    /// <summary>Messages of one request at most (limits.md).</summary>
+    /// <summary>The maximum number of messages in one request (limits.md).</summary>
     public const int LargestBatch = 1_000;
 
     private const int MessageBytes = 100;
@@ -29,12 +29,10 @@ internal sealed class QueueClient(int port) : IDisposable
         Send(_publish.Request);
     }
 
-    /// <summary>
-    /// Publishes messages of 100 bytes that nobody can receive before the delay is over.
-    /// </summary>
+    /// <summary>Publishes messages of 100 bytes that nobody can receive before the delay is over.</summary>
     public void PublishDelayed(string queue, int messages, long delayMs) => Send(PublishRequest(queue, messages, delayMs));
 
-    /// <summary>Publishes a message of 100 bytes with a request key.</summary>
+    /// <summary>Publishes a message of 100 bytes with an idempotency key.</summary>
     public void PublishWithKey(string queue, string key) =>
         Send(HttpConnection.Request("POST", $"/v1/queues/{queue}/messages", $$"""{"body":"{{Body}}"}""", key));
 
@@ -69,10 +67,8 @@ internal sealed class QueueClient(int port) : IDisposable
         return json.RootElement.GetProperty(state).GetInt64();
     }
 
-    /// <summary>
-    /// Sends any request. Returns the body of the answer, which is valid until the next call.
-    /// </summary>
-    /// <exception cref="BenchFailedException">The request was refused or got no answer.</exception>
+    /// <summary>Sends any request. Returns the body of the response, which is valid until the next call.</summary>
+    /// <exception cref="BenchFailedException">The request was refused or got no response.</exception>
     public ReadOnlyMemory<byte> Send(byte[] request)
     {
         try

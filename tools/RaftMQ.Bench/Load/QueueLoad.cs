@@ -2,15 +2,12 @@ using System.Diagnostics;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>One step of a load: uses the client, and does whatever is to be measured.</summary>
-/// <param name="client">The connection.</param>
-/// <param name="lane">The number of the connection, from 0.</param>
-/// <param name="count">How often this connection has done the step before.</param>
+/// <summary>The operation that a load repeats and measures.</summary>
+/// <param name="lane">The index of the connection, from 0.</param>
+/// <param name="count">How often this connection has executed the step before.</param>
 internal delegate void QueueStep(QueueClient client, int lane, long count);
 
-/// <summary>
-/// Connections that repeat a step, each with a thread of its own, until they are stopped.
-/// </summary>
+/// <summary>Connections that repeat a step, each with a thread of its own, until they are stopped.</summary>
 internal sealed class QueueLoad : IDisposable
 {
     private readonly Lane[] _lanes;
@@ -29,7 +26,7 @@ internal sealed class QueueLoad : IDisposable
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>Does a step a number of times. The step gets its number, from 0.</summary>
+    /// <summary>Executes a step a number of times. The step gets its index, from 0.</summary>
     /// <exception cref="BenchFailedException">A step failed.</exception>
     public static LoadResult Repeat(int port, int connections, int times, Action<QueueClient, int> step)
     {
@@ -39,7 +36,6 @@ internal sealed class QueueLoad : IDisposable
         return load.Take();
     }
 
-    /// <summary>Measures for some time.</summary>
     public LoadResult Measure(TimeSpan duration)
     {
         Take();
@@ -47,7 +43,7 @@ internal sealed class QueueLoad : IDisposable
         return Take();
     }
 
-    /// <summary>The steps that have ended since the last call.</summary>
+    /// <summary>Returns the result of the steps that have ended since the last call.</summary>
     /// <exception cref="BenchFailedException">A step failed.</exception>
     public LoadResult Take()
     {
@@ -85,7 +81,7 @@ internal sealed class QueueLoad : IDisposable
         }
         catch (Exception failure)
         {
-            // Take() throws it on the thread that waits for the result.
+            // Take() throws the failure on the thread that waits for the result.
             _failure ??= failure.Message;
         }
     }

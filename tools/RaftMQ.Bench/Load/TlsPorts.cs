@@ -6,9 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>
-/// The ports of this machine that use TLS. The rest of the benchmark knows a node only by its port.
-/// </summary>
+/// <summary>The ports of this machine that use TLS. The rest of the benchmark knows a node only by its port.</summary>
 internal static class TlsPorts
 {
     private static readonly ConcurrentDictionary<int, SslClientAuthenticationOptions> Options = [];
@@ -52,7 +50,7 @@ internal static class TlsPorts
         }
     }
 
-    /// <summary>TLS reads zero bytes before each record. That would cost a system call.</summary>
+    /// <summary>SslStream makes a zero-byte read before each record. This stream saves the system call for that read.</summary>
     private sealed class DirectStream(Socket socket) : NetworkStream(socket)
     {
         public override int Read(Span<byte> buffer) => buffer.IsEmpty ? 0 : Socket.Receive(buffer);

@@ -3,33 +3,23 @@ using System.Diagnostics;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>The number of messages to publish, and of connections that publish them.</summary>
-/// <param name="Port">The node that is asked.</param>
-/// <param name="Topic">Where they go.</param>
-/// <param name="Messages">How many.</param>
-/// <param name="MessageBytes">The size of each.</param>
-/// <param name="Connections">How many requests are under way at a time.</param>
+/// <param name="Port">The client port of the node that gets the requests.</param>
+/// <param name="Connections">The number of requests in flight.</param>
 internal sealed record TrafficPlan(int Port, string Topic, long Messages, int MessageBytes, int Connections)
 {
-    /// <summary>
-    /// Whether each connection pops a message after each publish, so that the backlog keeps its
-    /// size.
-    /// </summary>
+    /// <summary>Whether each connection pops a message after each publish, so that the backlog keeps its size.</summary>
     public bool Pops { get; init; }
 
-    /// <summary>
-    /// An epoch that tells publishes apart; see <see cref="Measures.SnapshotWatch"/>.
-    /// </summary>
+    /// <summary>Tells whether a publish overlapped a snapshot; see <see cref="Measures.SnapshotWatch"/>.</summary>
     public Func<int> Epoch { get; init; } = () => 0;
 }
 
 /// <summary>The result of the traffic.</summary>
 /// <param name="Published">Acknowledged publishes.</param>
-/// <param name="Popped">Messages that came back.</param>
-/// <param name="Unknown">Requests whose outcome is unknown: not repeated, or a message might be
-/// there twice.</param>
-/// <param name="Refused">Definite refusals; each request was repeated until it was carried
-/// out.</param>
-/// <param name="Seconds">How long all took.</param>
+/// <param name="Popped">Messages that were popped.</param>
+/// <param name="Unknown">Requests with an unknown outcome. They are not retried, because a retry could cause a duplicate.</param>
+/// <param name="Refused">Definite refusals. Each refused request was retried until it was executed.</param>
+/// <param name="Seconds">The total time.</param>
 /// <param name="Apart">Latencies of publishes while no snapshot was written.</param>
 /// <param name="Beside">Latencies of publishes while a snapshot was written.</param>
 internal sealed record TrafficResult(
@@ -51,8 +41,7 @@ internal sealed record TrafficResult(
 }
 
 /// <summary>
-/// Sends a fixed number of messages in a closed loop, like <see cref="ClosedLoop"/>. If one
-/// connection fails, all end.
+/// Sends a fixed number of messages in a closed loop, like <see cref="ClosedLoop"/>. If one connection fails, all stop.
 /// </summary>
 internal sealed class Traffic(TrafficPlan plan)
 {
@@ -63,12 +52,11 @@ internal sealed class Traffic(TrafficPlan plan)
     private long _published;
     private volatile string? _failure;
 
-    /// <summary>How many have been acknowledged so far.</summary>
+    /// <summary>The number of publishes that were acknowledged so far.</summary>
     public long Published => Volatile.Read(ref _published);
 
-    /// <summary>Runs to the end.</summary>
-    /// <exception cref="BenchFailedException">A request was answered as it must not be, or for long
-    /// with refusals only.</exception>
+    /// <summary>Sends all messages.</summary>
+    /// <exception cref="BenchFailedException">A request got an unexpected response, or was refused for too long.</exception>
     public TrafficResult Run()
     {
         long began = Stopwatch.GetTimestamp();
@@ -119,8 +107,7 @@ internal sealed class Traffic(TrafficPlan plan)
         }
         catch (Exception failure)
         {
-            // This runs on its own thread. The thread that waits for all connections gets the
-            // error.
+            // Pass the error to the thread that waits for all connections.
             lock (_gate)
             {
                 _failure ??= failure.Message;

@@ -10,11 +10,10 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>For how long a refused request is repeated.</summary>
+    /// <summary>How long a refused request is retried.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    // Text that cannot be compressed. All messages of a connection share it, so it is created only
-    // once.
+    // The text cannot be compressed. All messages of a connection have the same text, so the request is built only once.
     private readonly byte[] _put = HttpConnection.Request(
         "PUT",
         "/message",
@@ -48,7 +47,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
         return status == 0 ? false : throw new BenchFailedException($"PUT /message was answered with {status}");
     }
 
-    /// <summary>Pops one message, if one waits.</summary>
+    /// <summary>Pops one message, unless the topic is empty.</summary>
     public void Pop()
     {
         int status = UntilExecuted(_pop);
@@ -62,10 +61,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
 
     public void Dispose() => _connection?.Dispose();
 
-    /// <summary>
-    /// The status of the answer; 0 if the outcome is unknown. After a temporary refusal the request
-    /// is repeated.
-    /// </summary>
+    /// <summary>Returns the status of the response, or 0 if the outcome is unknown. Retries after a temporary refusal.</summary>
     private int UntilExecuted(byte[] request)
     {
         long began = Stopwatch.GetTimestamp();
@@ -94,9 +90,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
         }
     }
 
-    /// <summary>
-    /// The status; null if nobody listens, so that nothing was sent; 0 if the connection was lost.
-    /// </summary>
+    /// <returns>The status; null if the connection was refused and nothing was sent; 0 if the connection was lost.</returns>
     private int? Exchange(byte[] request)
     {
         try

@@ -1,23 +1,20 @@
 namespace RaftMQ.Bench.Load;
 
-/// <summary>What became of a message that a writer sent.</summary>
+/// <summary>The outcome of a publish.</summary>
 internal enum WriteOutcome : byte
 {
-    /// <summary>
-    /// The connection broke or the server could not say: it may be stored or not.
-    /// </summary>
+    /// <summary>The connection broke or the server did not know the outcome. The message may be stored or not.</summary>
     Unknown,
 
-    /// <summary>Acknowledged: it must be popped exactly once.</summary>
+    /// <summary>The message must be popped exactly once.</summary>
     Acknowledged,
 
-    /// <summary>Refused for certain: it must never be popped.</summary>
+    /// <summary>The publish was definitely refused. The message must never be popped.</summary>
     Refused,
 }
 
 /// <summary>
-/// One writer's messages, numbered from 0: the outcome of each, and how often it was popped
-/// afterwards.
+/// The messages of one writer, numbered from 0: the outcome of each publish, and how often the message was popped.
 /// </summary>
 internal sealed class WriterLedger(int writer)
 {
@@ -36,8 +33,8 @@ internal sealed class WriterLedger(int writer)
 
     public void Settle(WriteOutcome outcome) => _outcomes[^1] = outcome;
 
-    /// <summary>Counts a pop of one of its messages.</summary>
-    /// <returns>False if it never sent it.</returns>
+    /// <summary>Counts a pop of a message of this writer.</summary>
+    /// <returns>False if the writer never sent the message.</returns>
     public bool Popped(int number)
     {
         if (number >= _popped.Count)

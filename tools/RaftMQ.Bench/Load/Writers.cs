@@ -4,24 +4,23 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>A time without an acknowledged write.</summary>
-/// <param name="Begin">When it began, relative to the kill. It may be negative.</param>
-/// <param name="Length">How long it was.</param>
+/// <param name="Begin">The start of the gap, relative to the kill. May be negative.</param>
 internal readonly record struct Silence(TimeSpan Begin, TimeSpan Length);
 
 /// <summary>A request that was not acknowledged.</summary>
-/// <param name="At">When that was known.</param>
-/// <param name="Port">The node that it was sent to.</param>
-/// <param name="What">A status, or what became of the connection.</param>
+/// <param name="At">The timestamp at which the failure was noticed.</param>
+/// <param name="Port">The node that got the request.</param>
+/// <param name="What">The status, or the error of the connection.</param>
 internal readonly record struct Failure(long At, int Port, string What);
 
 /// <summary>
-/// Writers that continue after failures. Each has a thread and a connection, and sends unique
-/// messages one after the other. When its node fails, it uses the next one. A request with an
-/// unknown outcome is repeated only if it has a key.
+/// Writers that continue after failures. Each writer has a thread and a connection, and sends unique messages one after the
+/// other. When its node fails, the writer uses the next node. A request with an unknown outcome is retried only if it has an
+/// idempotency key.
 /// </summary>
 internal sealed class Writers : IDisposable
 {
-    /// <summary>The number of recent acknowledgements that are kept.</summary>
+    /// <summary>The maximum number of recorded acknowledgements. The benchmark fails if there are more.</summary>
     private const int MaxAcknowledgements = 20_000_000;
 
     private const int StackBytes = 256 * 1024;
@@ -45,12 +44,11 @@ internal sealed class Writers : IDisposable
     private readonly List<Failure> _failures = [];
     private volatile bool _stopping;
 
-    /// <param name="ports">The nodes.</param>
-    /// <param name="topics">One writer for each: a topic takes a million messages, and a long run
-    /// sends more.</param>
-    /// <param name="keyed">Whether requests carry a key and are repeated.</param>
-    /// <param name="pace">The least time from one request of a writer to its next; zero for
-    /// none.</param>
+    /// <param name="topics">
+    /// Each topic gets one writer. A topic holds a million messages, and a long measurement sends more.
+    /// </param>
+    /// <param name="keyed">Whether requests have an idempotency key and are retried.</param>
+    /// <param name="pace">The minimum time between two requests of a writer; zero for no rate limit.</param>
     public Writers(IReadOnlyList<int> ports, IReadOnlyList<string> topics, bool keyed, TimeSpan pace)
     {
         _ports = ports;
@@ -72,7 +70,7 @@ internal sealed class Writers : IDisposable
 
     public IReadOnlyList<WriterLedger> Ledgers { get; }
 
-    /// <summary>How many writes have been acknowledged.</summary>
+    /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged
     {
         get
@@ -85,8 +83,7 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The longest time without an acknowledgement that overlaps an interval. It may begin with the
-    /// last acknowledgement before the interval.
+    /// The longest gap between acknowledgements that overlaps an interval. The gap may begin before the interval.
     /// </summary>
     public Silence LongestSilence(long moment, long until = long.MaxValue)
     {
@@ -120,9 +117,7 @@ internal sealed class Writers : IDisposable
         }
     }
 
-    /// <summary>
-    /// Stops the writers. With keys, each first waits for the outcome of its open request.
-    /// </summary>
+    /// <summary>Stops the writers. With keys, each first waits for the outcome of its open request.</summary>
     public void Dispose()
     {
         _stopping = true;
@@ -206,12 +201,12 @@ internal sealed class Writers : IDisposable
                 throw new BenchFailedException($"more than {MaxAcknowledgements} acknowledgements; run fewer kills");
             }
 
-            // Threads come to the lock in any order; the list stays sorted.
+            // Threads get the lock in any order. Math.Max keeps the list sorted.
             _acknowledged.Add(_acknowledged.Count > 0 ? Math.Max(_acknowledged[^1], timestamp) : timestamp);
         }
     }
 
-    /// <summary>A writer's connection, to whichever node answers.</summary>
+    /// <summary>The connection of a writer, to any node that responds.</summary>
     private sealed class Lane(IReadOnlyList<int> ports, int first) : IDisposable
     {
         private readonly int _home = first;
@@ -247,8 +242,7 @@ internal sealed class Writers : IDisposable
                     TurnToNext();
                 }
 
-                // 504 is the one answer that says that the server does not know; all other refusals
-                // are definite.
+                // Only 504 means that the outcome is unknown. All other errors are definite refusals.
                 WriteOutcome outcome = response.Status switch
                 {
                     200 => WriteOutcome.Acknowledged,

@@ -4,7 +4,7 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>Measures any broker with the stock client. It purges the queue first.</summary>
+/// <summary>Measures any broker with the stock client. Each measurement purges the queue first.</summary>
 internal sealed class AmqpMeasures(IBrokerCluster cluster)
 {
     /// <summary>Runs a load on a new connection to the leader.</summary>
@@ -13,7 +13,7 @@ internal sealed class AmqpMeasures(IBrokerCluster cluster)
     /// <summary>The time from a publish to its confirm, with one message in flight.</summary>
     public Task<LatencyHistogram> LatencyAsync(TimeSpan duration) => LatencyAsync(cluster.WaitForLeader(), duration);
 
-    /// <summary>The same at this node.</summary>
+    /// <summary>The time from a publish to its confirm at the given node.</summary>
     public Task<LatencyHistogram> LatencyAsync(int node, TimeSpan duration) => AtNodeAsync(node, async client =>
     {
         await client.PublishAsync(100, 1, duration);
@@ -54,7 +54,7 @@ internal sealed class AmqpMeasures(IBrokerCluster cluster)
         await Task.Delay(TimeSpan.FromSeconds(1));
         longest = default;
 
-        // Only the signal: waiting for the end would block a thread that the client needs.
+        // Only send the signal: waiting for the exit would block a thread that the client needs.
         _ = Native.Kill(leaderProcess, Native.SigKill);
         await publishing;
         return longest;

@@ -2,9 +2,9 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>A load that counts messages.</summary>
-/// <param name="Prepare">Is done first and not measured: a warm-up, or it fills the queue.</param>
-/// <param name="Measure">Returns how many messages, and in which time.</param>
+/// <summary>A throughput measurement.</summary>
+/// <param name="Prepare">Runs first and is not measured: warms up, or fills the queue.</param>
+/// <param name="Measure">Returns the number of messages and the elapsed time.</param>
 internal sealed record AmqpThroughput(
     Func<AmqpClient, TimeSpan, Task> Prepare, Func<AmqpClient, TimeSpan, Task<(long Messages, TimeSpan Elapsed)>> Measure)
 {

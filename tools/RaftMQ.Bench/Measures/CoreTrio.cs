@@ -4,14 +4,12 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Three cores in one thread, without disk or network. Writes are durable at once, and messages
-/// arrive at once. So only the protocol is measured.
+/// Three Raft cores in one thread, without disk or network. Writes are durable at once, and messages arrive at once. So only the
+/// protocol is measured.
 /// </summary>
 internal sealed class CoreTrio
 {
-    /// <summary>
-    /// The most rounds of messages in a turn. More would mean an endless exchange.
-    /// </summary>
+    /// <summary>The maximum rounds of messages in a turn. More rounds would mean an endless loop.</summary>
     private const int MaxRounds = 100;
 
     private readonly Dictionary<ServerId, Member> _members;
@@ -51,9 +49,7 @@ internal sealed class CoreTrio
 
     public LogIndex CommitIndex => _leader.Core.CommitIndex;
 
-    /// <summary>
-    /// Proposes commands in one turn, and delivers messages until all cores are idle.
-    /// </summary>
+    /// <summary>Proposes commands in one turn, and delivers messages until all cores are idle.</summary>
     public void Propose(int count, ReadOnlyMemory<byte> command)
     {
         for (int i = 0; i < count; i++)

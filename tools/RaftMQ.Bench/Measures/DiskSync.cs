@@ -4,8 +4,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// The lowest cost of a durable write on this disk. It writes blocks of 4 KiB into a preallocated,
-/// zeroed file, each followed by fdatasync. A log must do that for each entry.
+/// Measures the lowest cost of a durable write on a disk. Writes blocks of 4 KiB into a preallocated, zeroed file, with an
+/// fdatasync after each block. A log needs such a write for each entry.
 /// </summary>
 internal static class DiskSync
 {
@@ -13,9 +13,7 @@ internal static class DiskSync
     private const int WarmUpBlocks = 50;
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The same with several threads and one file each, like several nodes on one machine.
-    /// </summary>
+    /// <summary>Measures with several threads and one file each, like several nodes on one machine.</summary>
     public static LatencyHistogram MeasureAtOnce(string folder, int writers)
     {
         var each = new LatencyHistogram[writers];
@@ -27,8 +25,8 @@ internal static class DiskSync
         return all;
     }
 
-    /// <param name="folder">On the disk in question.</param>
-    /// <param name="blocks">How many writes, if ten seconds suffice.</param>
+    /// <param name="folder">A folder on the disk to measure.</param>
+    /// <param name="blocks">The number of writes. The measurement stops after ten seconds at the latest.</param>
     public static LatencyHistogram Measure(string folder, int blocks = 2_000)
     {
         string path = Path.Combine(folder, $"bench-disk-sync-{Guid.NewGuid():n}");
@@ -64,7 +62,6 @@ internal static class DiskSync
         return latency;
     }
 
-    /// <summary>Makes what was written durable.</summary>
     public static void Sync(FileStream file)
     {
         if (Native.FDataSync((int)file.SafeFileHandle.DangerousGetHandle()) != 0)

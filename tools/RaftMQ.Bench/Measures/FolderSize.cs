@@ -2,12 +2,10 @@ using System.Globalization;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>
-/// The disk usage of a folder, as the sum of its file lengths. The files of a node are not sparse.
-/// </summary>
+/// <summary>The disk usage of a folder, as the sum of its file lengths. The files of a node are not sparse.</summary>
 internal static class FolderSize
 {
-    /// <summary>The size at the moment; files come and go while it is taken.</summary>
+    /// <summary>The current size in bytes. Files may be created and deleted during the call.</summary>
     public static long Of(string folder)
     {
         long bytes = 0;
@@ -29,8 +27,8 @@ internal static class FolderSize
     }
 
     /// <summary>Refuses a measurement if the disk has too little space.</summary>
-    /// <param name="folder">On the disk in question.</param>
-    /// <param name="bytes">The most space that it may need.</param>
+    /// <param name="folder">A folder on the disk to check.</param>
+    /// <param name="bytes">The most space that the measurement may need.</param>
     public static void RequireSpace(string folder, double bytes)
     {
         double free = new DriveInfo(folder).AvailableFreeSpace;

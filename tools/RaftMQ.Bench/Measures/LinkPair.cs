@@ -9,10 +9,7 @@ using RaftMQ.Transport;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>
-/// Two peer networks of this process, linked over loopback. The second answers every message of the
-/// first.
-/// </summary>
+/// <summary>Two peer networks in this process, linked over loopback. The second replies to every message of the first.</summary>
 internal sealed class LinkPair : IAsyncDisposable
 {
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(10);
@@ -30,8 +27,7 @@ internal sealed class LinkPair : IAsyncDisposable
 
     public static ServerId Far { get; } = new(new NodeId(2), 2);
 
-    /// <param name="returned">Called with each answer, on the link's own
-    /// thread.</param>
+    /// <param name="returned">Called with each reply, on the thread of the link.</param>
     public static async Task<LinkPair> ConnectAsync(Action<PeerMessage> returned)
     {
         int first = Cluster.FreePorts(2);

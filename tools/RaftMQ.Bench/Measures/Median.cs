@@ -1,6 +1,6 @@
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>The middle value. For an even count, it is the mean of the two middle values.</summary>
+/// <summary>The middle value. For an even count, the mean of the two middle values.</summary>
 internal static class Median
 {
     public static double Of(IEnumerable<double> values)

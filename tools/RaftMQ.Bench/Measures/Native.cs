@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>The few calls that the framework does not offer.</summary>
+/// <summary>System calls that .NET does not offer.</summary>
 internal static partial class Native
 {
     public const int SigTerm = 15;

@@ -6,14 +6,12 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Measures how much processor time a feature adds to a publish. A pair is two clusters, one with
-/// the feature and one without. They get the same requests in turn, a few milliseconds each. So
-/// both see the same speed of the machine. Each has load only half of the time, so a cost that
-/// arises once a second counts twice.
+/// Measures how much processor time a feature adds to a publish. A pair is two clusters, one with the feature and one without.
+/// The clusters get the same requests in turn, a few milliseconds each, so both see the same speed of the machine. Each cluster
+/// has load only half of the time, so a cost that arises once a second counts twice.
 /// </summary>
-/// <param name="topic">The topic that gets the messages.</param>
-/// <param name="connections">The requests of one turn.</param>
-/// <param name="duration">The length of each pair.</param>
+/// <param name="connections">The number of requests in one turn.</param>
+/// <param name="duration">How long each pair is measured.</param>
 internal sealed class PairedCpu(string topic, int connections, TimeSpan duration)
 {
     private const int MessageBytes = 100;
@@ -23,8 +21,8 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         "PUT", "/message", $$"""{"topic":"{{topic}}","message":"{{new string('m', MessageBytes)}}"}""");
 
     /// <summary>
-    /// Creates a queue that keeps only its newest messages. A growing backlog causes large
-    /// snapshots and garbage collections, which would fall into single pairs.
+    /// Creates a queue that keeps only its newest messages. A growing backlog causes large snapshots and garbage collections,
+    /// which would distort single measurements.
     /// </summary>
     public static void CreateQueue(NodeSet nodes, string topic)
     {
@@ -32,7 +30,7 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         client.Send(HttpConnection.Request("PUT", $"/v1/queues/{topic}", """{"maxMessages":1000,"overflow":"drop-oldest"}"""));
     }
 
-    /// <summary>Runs one pair.</summary>
+    /// <summary>Measures one pair.</summary>
     /// <returns>The processor time of all nodes for one message, in microseconds.</returns>
     public (double Without, double With) Measure(NodeSet without, NodeSet with)
     {
@@ -51,10 +49,8 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
     }
 
     /// <summary>Reports each pair, and the median of their differences.</summary>
-    /// <param name="report">Gets the figures.</param>
-    /// <param name="pairs">How many pairs.</param>
-    /// <param name="measure">Runs the pair with this number, from 1.</param>
-    /// <param name="aimPercent">The feature should add less than this.</param>
+    /// <param name="measure">Measures the pair with the given number, from 1.</param>
+    /// <param name="aimPercent">The feature should add less processor time than this.</param>
     public static void Compare(Report report, int pairs, Func<int, (double Without, double With)> measure, double aimPercent)
     {
         var added = new List<double>();

@@ -2,15 +2,13 @@ using System.Globalization;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>
-/// The memory of a process, as the system counts it. The managed heap is in the anonymous part.
-/// </summary>
+/// <summary>The memory of a process, as the system counts it. The managed heap is in the anonymous part.</summary>
 /// <param name="ResidentBytes">RSS: all pages in memory.</param>
 /// <param name="AnonymousBytes">The pages that are not backed by a file: heaps and stacks.</param>
 /// <param name="HighestBytes">The highest RSS so far.</param>
 internal readonly record struct ProcessMemory(long ResidentBytes, long AnonymousBytes, long HighestBytes)
 {
-    /// <summary>Looks at a process of this machine.</summary>
+    /// <summary>Reads the memory use of a local process.</summary>
     public static ProcessMemory Of(int process)
     {
         try

@@ -2,17 +2,13 @@ using System.Diagnostics;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>
-/// The highest write speed of the disk: a new file is written sequentially, followed by one
-/// fdatasync.
-/// </summary>
+/// <summary>The highest write speed of the disk: a new file is written sequentially, followed by one fdatasync.</summary>
 internal static class SequentialWrite
 {
     private const int BlockBytes = 1024 * 1024;
 
-    /// <param name="folder">On the disk in question.</param>
-    /// <param name="bytes">How much is written.</param>
-    /// <returns>How long it took until all was durable.</returns>
+    /// <param name="folder">A folder on the disk to measure.</param>
+    /// <returns>The time until all bytes were durable.</returns>
     public static TimeSpan Measure(string folder, long bytes)
     {
         string path = Path.Combine(folder, $"bench-sequential-{Guid.NewGuid():n}");

@@ -3,9 +3,7 @@ using System.Globalization;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>
-/// Samples the sizes of folders every 200 ms, into a series and optionally a CSV file.
-/// </summary>
+/// <summary>Samples the sizes of folders every 200 ms, into a series and optionally a CSV file.</summary>
 internal sealed class SizeSampler : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
@@ -19,10 +17,9 @@ internal sealed class SizeSampler : IDisposable
     private string? _failure;
     private bool _hasEnded;
 
-    /// <param name="folders">One for each node.</param>
-    /// <param name="published">How many messages have been published so far: a column of the
-    /// file.</param>
-    /// <param name="csv">The file; null for none.</param>
+    /// <param name="folders">One folder for each node.</param>
+    /// <param name="published">Returns the number of messages published so far, for a column of the CSV file.</param>
+    /// <param name="csv">The path of the CSV file; null for none.</param>
     public SizeSampler(IReadOnlyList<string> folders, Func<long> published, string? csv)
     {
         (_folders, _published) = (folders, published);
@@ -32,10 +29,10 @@ internal sealed class SizeSampler : IDisposable
         _thread.Start();
     }
 
-    /// <summary>What was sampled; to be read when it has ended.</summary>
+    /// <summary>The samples. Read them only after the sampling has ended.</summary>
     public SizeSeries Series { get; } = new();
 
-    /// <summary>Takes a last sample and ends.</summary>
+    /// <summary>Takes a last sample and stops.</summary>
     public void Dispose()
     {
         if (_hasEnded)
@@ -50,7 +47,7 @@ internal sealed class SizeSampler : IDisposable
         _end.Dispose();
     }
 
-    /// <summary>Ends the sampling. Throws if it has failed.</summary>
+    /// <summary>Stops the sampling. Throws if the sampling has failed.</summary>
     public void Complete()
     {
         Dispose();

@@ -1,8 +1,8 @@
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>The sizes of some folders at one moment.</summary>
-/// <param name="Seconds">Since the beginning.</param>
-/// <param name="Bytes">One for each folder.</param>
+/// <param name="Seconds">The time since the start of the sampling.</param>
+/// <param name="Bytes">One size for each folder.</param>
 internal sealed record SizeSample(double Seconds, IReadOnlyList<long> Bytes);
 
 /// <summary>
@@ -41,9 +41,7 @@ internal sealed class SizeSeries
         _pending = _every - 1;
     }
 
-    /// <summary>
-    /// Reduces the series to a number of samples for a plot, and keeps the peaks.
-    /// </summary>
+    /// <summary>Reduces the series to a number of samples for a plot, and keeps the peaks.</summary>
     public IReadOnlyList<SizeSample> Reduced(int max)
     {
         int share = (_samples.Count + max - 1) / max;

@@ -24,20 +24,16 @@ internal sealed class SnapshotWatch : IDisposable
         _watcher.EnableRaisingEvents = true;
     }
 
-    /// <summary>
-    /// Odd while a snapshot is being written; grows by one when that begins and when it ends.
-    /// </summary>
+    /// <summary>Odd while a snapshot is being written. Grows by one at the start and at the end of each snapshot.</summary>
     public int Epoch => Volatile.Read(ref _epoch);
 
-    /// <summary>How many were written.</summary>
+    /// <summary>The number of completed snapshots.</summary>
     public int Count => Epoch / 2;
 
-    /// <summary>For how long they were being written, together.</summary>
+    /// <summary>The total time spent in writing snapshots.</summary>
     public TimeSpan Writing => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _writing));
 
-    /// <summary>
-    /// Whether one was being written at some moment between two epochs, the ends included.
-    /// </summary>
+    /// <summary>Whether a snapshot was being written at any moment between two epochs, both included.</summary>
     public static bool Met(int before, int after) => before != after || before % 2 == 1;
 
     public void Dispose() => _watcher.Dispose();

@@ -11,7 +11,7 @@ internal sealed class StartUp
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>After this time, another attempt begins beside one that has no answer.</summary>
+    /// <summary>If an attempt has no response after this time, another attempt starts in parallel.</summary>
     private static readonly TimeSpan SlowAttempt = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource<TimeSpan> _confirmed = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -17,9 +17,9 @@ internal sealed class Progress : IDisposable
     private readonly long _began = Stopwatch.GetTimestamp();
     private bool _hasEnded;
 
-    /// <param name="doing">What is being done.</param>
-    /// <param name="total">How much of it there is; 0 if that is not known.</param>
-    /// <param name="done">How much is done; asked now and then, on another thread.</param>
+    /// <param name="doing">The label of the line.</param>
+    /// <param name="total">The total amount of work; 0 if unknown.</param>
+    /// <param name="done">Returns the completed amount. Called periodically, on another thread.</param>
     public Progress(string doing, long total, Func<long> done)
     {
         if (!Console.IsErrorRedirected)

@@ -6,9 +6,7 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Reports;
 
-/// <summary>
-/// Figures as a table for people and as JSON for programs: the same numbers, added once.
-/// </summary>
+/// <summary>Collects figures, and writes them both as a table and as JSON.</summary>
 internal sealed class Report
 {
     private const double Megabyte = 1e6;
@@ -25,24 +23,24 @@ internal sealed class Report
         Console.WriteLine($"{command} on {Environment.ProcessorCount} processors, {RuntimeInformation.FrameworkDescription}");
     }
 
-    /// <summary>Whether an aim was missed.</summary>
+    /// <summary>Whether a target was missed.</summary>
     public bool HasMissed { get; private set; }
 
-    /// <summary>A number with its unit.</summary>
+    /// <summary>Reports a number with its unit.</summary>
     public void Add(string name, string key, double value, string unit, string format = "#,0.##")
     {
         Row(name, $"{value.ToString(format, CultureInfo.InvariantCulture)} {unit}".TrimEnd());
         _json[key] = value;
     }
 
-    /// <summary>A word.</summary>
+    /// <summary>Reports a text.</summary>
     public void Add(string name, string key, string value)
     {
         Row(name, value);
         _json[key] = value;
     }
 
-    /// <summary>The percentiles of a measurement.</summary>
+    /// <summary>Reports the percentiles of a measurement.</summary>
     public void Add(string name, string key, LatencyHistogram latency)
     {
         Row(
@@ -59,9 +57,7 @@ internal sealed class Report
         };
     }
 
-    /// <summary>
-    /// A closed loop: rate, percentiles, and whatever was not answered as expected.
-    /// </summary>
+    /// <summary>Reports the rate, the percentiles and the unexpected responses of a closed loop.</summary>
     public void Add(string name, string key, LoadResult load)
     {
         Add($"{name}, {load.Connections} conn.", $"{key}Latency", load.Latency);
@@ -79,10 +75,9 @@ internal sealed class Report
     /// <summary>Records a figure in the JSON output only.</summary>
     public void Record(string key, double value) => _json[key] = value;
 
-    /// <summary>Reports whether an aim was met. If not, the command fails.</summary>
-    /// <param name="key">Its name for programs.</param>
-    /// <param name="aim">What was aimed at.</param>
-    /// <param name="isMet">Whether it was.</param>
+    /// <summary>Reports whether a target was met. If not, the command fails.</summary>
+    /// <param name="key">The name in the JSON output.</param>
+    /// <param name="aim">The description of the target.</param>
     /// <param name="found">The measured figure.</param>
     public void Aim(string key, string aim, bool isMet, string found)
     {
@@ -91,13 +86,13 @@ internal sealed class Report
         HasMissed |= !isMet;
     }
 
-    /// <summary>Prints a row when it is known: a long run shows how far it is.</summary>
+    /// <summary>Prints a row at once, so that a long benchmark shows its progress.</summary>
     public void Row(string name, string value)
     {
         Console.WriteLine($"  {name,-34} {value}");
     }
 
-    /// <summary>Writes the JSON file, if one is wanted.</summary>
+    /// <summary>Writes the JSON file, unless the path is null.</summary>
     public void Save(string? path)
     {
         if (path is not null)

@@ -4,9 +4,7 @@ using RaftMQ.Bench.Measures;
 
 namespace RaftMQ.Bench.Reports;
 
-/// <summary>
-/// Sizes over time as a small SVG drawing: a line for each node, and one for the aim.
-/// </summary>
+/// <summary>Plots sizes over time as a small SVG: a line for each node, and a line for the target.</summary>
 internal static class SizePlot
 {
     private const int Width = 800;
@@ -20,10 +18,8 @@ internal static class SizePlot
     private const double Megabyte = 1e6;
     private static readonly string[] Colours = ["#1f77b4", "#d95f02", "#1b9e77"];
 
-    /// <param name="series">What was sampled.</param>
-    /// <param name="title">A line above.</param>
-    /// <param name="aimBytes">Where the line of the aim is drawn.</param>
-    /// <returns>The text of the file.</returns>
+    /// <param name="aimBytes">The target size.</param>
+    /// <returns>The text of the SVG file.</returns>
     public static string Draw(SizeSeries series, string title, long aimBytes)
     {
         IReadOnlyList<SizeSample> samples = series.Reduced(MaxPoints);

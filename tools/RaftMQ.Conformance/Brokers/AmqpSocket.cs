@@ -6,7 +6,7 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Brokers;
 
-/// <summary>A connection that sends and receives whole methods with their contents. It reads only when it is asked to.</summary>
+/// <summary>A connection that sends and receives whole methods with their contents. It has no background reader.</summary>
 internal sealed class AmqpSocket : IDisposable
 {
     private const int MaxFrameBytes = 131_072;
@@ -97,7 +97,7 @@ internal sealed class AmqpSocket : IDisposable
         return method;
     }
 
-    /// <summary>Ends the connection as a killed process does, and waits until the broker has closed its side.</summary>
+    /// <summary>Drops the connection as a killed process does, and waits until the broker has closed its side.</summary>
     public async Task KillAsync()
     {
         _stream.Socket.Shutdown(SocketShutdown.Send);

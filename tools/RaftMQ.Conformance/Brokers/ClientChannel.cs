@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// What a client library knows of an open channel. It keeps delivery tags out of programs and events: if two queues deliver to
-/// one channel in one step, the order of their tags is a matter of chance.
+/// The state that a client library keeps for an open channel. Programs and events contain no delivery tags, because the order of
+/// the tags is random if two queues deliver to one channel in one step.
 /// </summary>
 internal sealed class ClientChannel(AmqpSocket socket, int number)
 {
@@ -23,12 +23,12 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
 
     public int Number => number;
 
-    /// <summary>Whether a reply is due.</summary>
+    /// <summary>Whether the channel waits for a reply.</summary>
     public bool IsWaiting => _request is not null;
 
     public Method? LastReply { get; private set; }
 
-    /// <summary>Sends a step. It skips a settlement with the field <c>pick</c> if no message is unsettled.</summary>
+    /// <summary>Sends a step. Skips a settlement with the field <c>pick</c> if no message is unsettled.</summary>
     public void Send(Method step)
     {
         switch (step.Name)
@@ -54,7 +54,7 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
 
     /// <summary>Handles a method from the broker.</summary>
     /// <param name="step">The index of the current step.</param>
-    /// <returns>What the method means to a client, without what may differ between two correct brokers.</returns>
+    /// <returns>The events that a client sees, without details that may differ between two correct brokers.</returns>
     public IEnumerable<Method> Receive(Method method, int step)
     {
         if (method.Name is "basic.ack" or "basic.nack")

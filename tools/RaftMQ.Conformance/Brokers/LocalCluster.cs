@@ -6,8 +6,8 @@ using System.Net.Sockets;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// Processes of RaftMQ on loopback, in a temporary folder. Several nodes keep the smallest possible tail of the log in memory, so
-/// that they read bodies from the disk.
+/// Processes of RaftMQ on loopback, in a temporary folder. In a cluster of several nodes, the in-memory tail of the log is as
+/// small as possible, so that the nodes read bodies from the disk.
 /// </summary>
 internal sealed class LocalCluster : IAsyncDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly List<BrokerAddress> _nodes = [];
     private readonly ConcurrentQueue<string> _log = [];
 
-    /// <summary>Bound sockets keep their ports from other programs. They do not listen, so a node can use the ports.</summary>
+    /// <summary>Bound sockets reserve their ports. The sockets do not listen, so a node can still use the ports.</summary>
     private readonly List<Socket> _reservations = [];
     private int _turn;
 
@@ -48,7 +48,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Each node in turn, so that programs run on the leader and on followers.</summary>
+    /// <summary>Picks the nodes round-robin, so that programs run on the leader and on followers.</summary>
     public BrokerAddress NextNode() => _nodes[Interlocked.Increment(ref _turn) % _nodes.Count];
 
     public async ValueTask DisposeAsync()
@@ -72,7 +72,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             """));
         foreach ((int index, BrokerAddress node) in _nodes.Index())
         {
-            // Long timeouts: on a busy machine no node may be taken for dead.
+            // Long timeouts, so that no node is considered dead on a busy machine.
             string file = Path.Combine(_folder.FullName, $"{index + 1}.json");
             File.WriteAllText(file, $$"""
                 {
@@ -83,7 +83,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                 }
                 """);
 
-            // A supervised node ends when its standard input is closed, so also if this process is killed.
+            // A supervised node exits when its standard input closes. That also happens if this process is killed.
             Process process = Process.Start(new ProcessStartInfo(Program, ["serve", "--config", file, "--supervised"])
             {
                 RedirectStandardInput = true,

@@ -9,11 +9,13 @@ namespace RaftMQ.Conformance.Brokers;
 /// <param name="copyPauseMs">The time between the copies of one publish. With 0 they are sent together.</param>
 internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) : IAsyncDisposable
 {
-    /// <summary>Each queue has a channel from this number on, on which the client asks for its counts.</summary>
+    /// <summary>
+    /// Each queue has its own channel for reading the counts of the queue. This is the first of these channels.
+    /// </summary>
     private const int FirstProbe = 100;
     private const int ProbeConnection = 0;
 
-    /// <summary>Has no effect, and its reply comes after the channel has handled all earlier methods.</summary>
+    /// <summary>A method without effect. Its reply comes after the channel has handled all earlier methods.</summary>
     private static readonly Method Barrier = Method.Parse("0 basic.cancel consumer-tag=barrier");
 
     private readonly string _virtualHost = $"conformance-{Guid.NewGuid():N}";
@@ -137,7 +139,10 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         _ => value,
     };
 
-    /// <summary>Also after a refusal, which must not create a queue. Only its owner may ask about an exclusive queue.</summary>
+    /// <summary>
+    /// Tracks a queue even if its declaration was refused, to check that the refusal has created nothing. Only the owner may read
+    /// the counts of an exclusive queue.
+    /// </summary>
     private void Watch(Method declaration, Method? reply, int connection)
     {
         bool isDeclared = reply?.Name == "queue.declare-ok";
@@ -190,7 +195,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
         else
         {
-            // Whether a closing connection still gets the messages that its other channels return is a matter of chance.
+            // A race decides whether a closing connection still receives the messages that its other channels requeue.
             socket.Send(0, "connection.close", new Table { ["reply-code"] = 200L });
             while ((await socket.ReceiveAsync()).Name != "connection.close-ok")
             {

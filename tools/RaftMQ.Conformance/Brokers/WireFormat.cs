@@ -79,7 +79,7 @@ internal static class WireFormat
         return bytes;
     }
 
-    /// <summary>A content header with those of the fields that are properties of a message.</summary>
+    /// <summary>Encodes a content header. Uses only the fields that are message properties.</summary>
     public static List<byte> EncodeHeader(Table fields, int bodyBytes)
     {
         List<byte> bytes = [0, 60, 0, 0];
@@ -93,7 +93,7 @@ internal static class WireFormat
         return bytes;
     }
 
-    /// <summary>Leaves out the fields that are false, 0 or empty.</summary>
+    /// <summary>Omits the fields that are false, 0 or empty.</summary>
     public static Method DecodeMethod(int channel, ReadOnlySpan<byte> bytes)
     {
         long id = (ReadInteger(ref bytes, 2) * 1000) + ReadInteger(ref bytes, 2);

@@ -3,8 +3,8 @@ using static RaftMQ.Conformance.Comparison.Causes;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>A difference that RaftMQ keeps on purpose. It is a row of the table in docs/reference/amqp.md.</summary>
-/// <param name="Reason">Why RaftMQ keeps it.</param>
-/// <param name="Predicates">Each recognizes one way in which it shows. There is none if programs cannot reach it.</param>
+/// <param name="Reason">Why RaftMQ keeps the difference.</param>
+/// <param name="Predicates">One predicate for each symptom. Empty if no program can cause the difference.</param>
 internal sealed record AllowedDifference(string Name, string Reason, params Func<Difference, History, bool>[] Predicates)
 {
     public static IReadOnlyList<AllowedDifference> All { get; } =

@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>
-/// The predicates of the allowed differences. Each asks for a symptom and for the steps that can cause it. A predicate on the
-/// order of messages also asks for <see cref="Conserves"/>, so that it does not hide a lost or duplicated one.
+/// The predicates of the allowed differences. Each predicate requires a symptom, and steps that can cause the symptom. A
+/// predicate on the order of messages also requires <see cref="Conserves"/>, so that no lost or duplicated message is hidden.
 /// </summary>
 internal static class Causes
 {
@@ -20,7 +20,9 @@ internal static class Causes
         && (theirs.MayBeAnotherThan(ours) || difference.IsOnlyInOrder) && Conserves(difference, history)
         && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
 
-    /// <summary>Another returned message is the head, and its size or its time to live decides how many messages stay.</summary>
+    /// <summary>
+    /// The brokers have different requeued messages at the head, and the size or TTL of the head decides how many messages stay.
+    /// </summary>
     public static bool GivesUpAnotherHead(Difference difference, History history) => difference.OtherCounts.Any(other =>
         history.MayHaveAnotherHead(other.Queue)
         && (history.Has(other.Queue, "max-length-bytes") || history.HasShortTime(other.Queue)));
@@ -58,7 +60,9 @@ internal static class Causes
     public static bool KeptNothingOfCommit(Difference difference, History history) => difference.IsOnlyInMessages
         && difference.Missing.Any(seen => seen.IsDelivery && history.WasInRefusedCommit(seen));
 
-    /// <summary>RabbitMQ closes the connection with 506 if a queue of a message has gone before the commit.</summary>
+    /// <summary>
+    /// RaftMQ routes at the commit. RabbitMQ closes the connection with 506 if a target queue was deleted before the commit.
+    /// </summary>
     public static bool RoutesAtCommit(Difference difference, History history) =>
         (difference.Step.Name == "tx.commit" && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=506")))
         || (difference.Missing.Concat(difference.Extra).All(IsOfRouting) && history.TransactionBefore(^1)
@@ -71,8 +75,8 @@ internal static class Causes
         && difference.Missing.Concat(difference.Extra).Any(seen => seen.IsDelivery && history.WasCommittedAfterRouteChange(seen));
 
     /// <summary>
-    /// A commit has published a message together with another one or with a settlement. Their order shows in priorities, in
-    /// returned messages, and in what a queue gives up. The last may show only in a later step.
+    /// A commit has published a message together with another message or with a settlement. The order of these operations affects
+    /// priorities, requeued messages, and which messages a queue drops. A dropped message may show only in a later step.
     /// </summary>
     public static bool StoresCommitTogether(Difference difference, History history)
     {
@@ -89,8 +93,8 @@ internal static class Causes
     }
 
     /// <summary>
-    /// A message comes before another one. They have come on different paths, or they are dead
-    /// letters that arrived together, and the higher priority went first.
+    /// Two messages are in a different order. Either they arrived on different paths, or they are dead letters that arrived
+    /// together and RaftMQ delivered the higher priority first.
     /// </summary>
     public static bool OrdersArrivals(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
@@ -100,8 +104,8 @@ internal static class Causes
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
 
     /// <summary>
-    /// Dead letters that died together have waited in their queue, for their headers or for a retry. They left it in the order
-    /// of their places, and RabbitMQ in the order of their deliveries. So one of them had returned, or had another priority.
+    /// Messages were dead-lettered together, and then waited in their queue for their headers or for a retry. RaftMQ forwards
+    /// them in queue order, and RabbitMQ in delivery order. The orders differ if a message was requeued or has another priority.
     /// </summary>
     public static bool DeadLettersKeepTheirPlaces(Difference difference, History history) =>
         difference is { IsOnlyInOrder: true, FirstOtherDelivery: (Method theirs, Method ours) } && history.HasMovedSeveral
@@ -110,8 +114,9 @@ internal static class Causes
             || ours.Fields.Integer("priority") != theirs.Fields.Integer("priority"));
 
     /// <summary>
-    /// The same messages go to other consumers. This step has freed several at once. Or they have equal priorities, and their
-    /// turns have shifted: by such a step, or by a message that was given up while they were busy.
+    /// The same messages go to other consumers. Either this step has freed several consumers at once, or the round-robin order of
+    /// consumers with equal priorities has shifted. An earlier step that freed several consumers shifts the order, and so does a
+    /// message that was dropped while the consumers were busy.
     /// </summary>
     public static bool ChoosesAnotherConsumer(Difference difference, History history)
     {
@@ -122,7 +127,7 @@ internal static class Causes
             && (history.HasMovedSeveral || history.Queues.Any(history.GivesUpMessages));
     }
 
-    /// <summary>RabbitMQ returns the messages of an open channel consumer by consumer, and delivers in between.</summary>
+    /// <summary>RabbitMQ requeues the messages of an open channel consumer by consumer, and delivers in between.</summary>
     public static bool ReturnsTogether(Difference difference, History history) =>
         difference.Step is { MayMoveSeveral: true, IsClose: false } && history.SourcesOf(difference.Step.Channel) > 1
         && Conserves(difference, history) && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
@@ -130,13 +135,18 @@ internal static class Causes
             ? theirs.MayBeAnotherThan(ours)
             : history.Queues.Any(history.HasLimit));
 
-    /// <summary>A return has made a queue too long, and has also freed a consumer. RaftMQ gives it a head that is new.</summary>
+    /// <summary>
+    /// A requeue has pushed a queue over its length limit and freed a consumer. RaftMQ delivers the head, which was never
+    /// delivered before, and only then drops messages.
+    /// </summary>
     public static bool DeliversHeadBeforeDropping(Difference difference, History history) =>
         (difference.Step.Fields.Flag("requeue") || difference.Step.Name == "tx.commit") && difference.IsOnlyInMessages
         && difference.Extra.Any(seen => seen.IsDelivery && !seen.Fields.Flag("redelivered")
             && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
 
-    /// <summary>RabbitMQ sends a dead letter to a closing channel. The client sees it, or gets it again later.</summary>
+    /// <summary>
+    /// RabbitMQ sends a dead letter to a closing channel. The client sees that delivery, or a later redelivery.
+    /// </summary>
     public static bool SendsNothingToClosingChannel(Difference difference, History history) =>
         difference.Missing.Any(seen => seen is { Name: "basic.deliver", LastDeathQueue: not "" }
             && difference.Expected.Any(end => end.Channel == seen.Channel && end.Name is "channel.close" or "channel.close-ok"))
@@ -154,7 +164,9 @@ internal static class Causes
         && (difference.MayMoveSeveral || difference.Step.MayPublishSeveral
             || (difference.IsInDeadLetters && (history.HasMovedSeveral || history.HasPublishedSeveral)));
 
-    /// <summary>RaftMQ has a dead letter of a queue with that strategy, or more messages, where RabbitMQ has not.</summary>
+    /// <summary>
+    /// RaftMQ has more messages than RabbitMQ, or a dead letter of an <c>at-least-once</c> queue that RabbitMQ does not have.
+    /// </summary>
     public static bool RetriesDeadLetterSooner(Difference difference, History history) =>
         history.MayHoldDeadLetters && (difference.OtherCounts.Any(other => other.Surplus > 0)
             || difference.Extra.Sum(seen => seen.Messages) > difference.Missing.Sum(seen => seen.Messages)
@@ -168,12 +180,16 @@ internal static class Causes
             && history.HasLimit(queue) && history.Has(queue, "dead-letter-exchange"))
         && (difference.FirstOtherDelivery is null || difference.IsInDeadLetters);
 
-    /// <summary>A message has overtaken others and expired. RabbitMQ looks at the new head only later.</summary>
+    /// <summary>
+    /// A message has overtaken others by its priority, and has expired. RabbitMQ checks the new head only later.
+    /// </summary>
     public static bool ExpiresNewHeadSooner(Difference difference, History history) =>
         difference.Step.Name is not ("basic.get" or "basic.consume") && difference.OtherCounts.Any(other =>
             other.Surplus < 0 && history.Has(other.Queue, "max-priority") && history.HasShortTime(other.Queue));
 
-    /// <summary>A consumer with a higher priority has come and gone. RabbitMQ waits for the active one to settle.</summary>
+    /// <summary>
+    /// A consumer with a higher priority has subscribed and left. RabbitMQ waits until the active consumer has settled.
+    /// </summary>
     public static bool ResumesActiveConsumerSooner(Difference difference, History history) =>
         !difference.Missing.Any(seen => seen.IsDelivery) && difference.Extra.Any(seen => seen.Name == "basic.deliver"
             && history.SubscriptionOf(seen) is { } active && history.IsQuorum(active.Queue)
@@ -191,7 +207,9 @@ internal static class Causes
         && Conserves(difference, history)
         && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.MayBeAnotherThan(ours));
 
-    /// <summary>A queue whose consumer shares a prefetch with others has fewer ready messages, or had reserved one.</summary>
+    /// <summary>
+    /// A consumer shares a global prefetch. Its queue has fewer ready messages in RaftMQ, or had reserved a message.
+    /// </summary>
     public static bool ReservesForEachConsumer(Difference difference, History history) =>
         difference.OtherCounts.Any(other =>
             other.Surplus < 0 && -other.Surplus <= history.MaxReserved(other.Queue) && history.HasSharedPrefetch(other.Queue))
@@ -206,7 +224,7 @@ internal static class Causes
         difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)
         && difference.Extra.SequenceEqual([Method.Parse("0 http.response reply-code=400")]);
 
-    /// <summary>Whether only messages differ, and both brokers have equally many unless a queue may give some up.</summary>
+    /// <summary>Whether only messages differ, and both brokers have equally many, unless a queue may drop messages.</summary>
     private static bool Conserves(Difference difference, History history) => difference.IsOnlyInMessages
         && (difference.Surplus == 0
             || history.Queues.Any(queue => history.GivesUpMessages(queue) || history.Has(queue, "delivery-limit")));

@@ -14,7 +14,7 @@ internal sealed class Coverage
 
     private readonly Dictionary<(string Group, string Name), int> _programs = [];
 
-    /// <summary>How many programs reached something.</summary>
+    /// <summary>The number of programs that reached an item.</summary>
     public int this[string group, string name] => _programs.GetValueOrDefault((group, name));
 
     /// <param name="compared">Only the steps after which both brokers were compared.</param>

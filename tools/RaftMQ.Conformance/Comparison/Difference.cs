@@ -2,7 +2,7 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>A step after which RaftMQ shows something else than RabbitMQ did.</summary>
+/// <summary>A step after which RaftMQ behaves differently from RabbitMQ.</summary>
 internal sealed class Difference
 {
     /// <param name="recording">The program with RabbitMQ's observations.</param>
@@ -36,7 +36,7 @@ internal sealed class Difference
     /// <summary>The events that only RaftMQ showed, or showed at another position.</summary>
     public IReadOnlyList<Method> Extra { get; }
 
-    /// <summary>The first position at which a consumer, or <c>basic.get</c>, gets something else, if any.</summary>
+    /// <summary>The first delivery to a consumer or to <c>basic.get</c> that differs; null if there is none.</summary>
     public (Method Expected, Method Actual)? FirstOtherDelivery => Expected.Where(seen => seen.IsDelivery)
         .GroupBy(seen => seen.ConsumerTag)
         .SelectMany(theirs => theirs.Zip(Actual.Where(seen => seen.IsDelivery && seen.ConsumerTag == theirs.Key)))
@@ -51,11 +51,11 @@ internal sealed class Difference
     /// <summary>Whether only deliveries and counts differ, and no reply code, confirm or return.</summary>
     public bool IsOnlyInMessages => Missing.Concat(Extra).All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
 
-    /// <summary>Whether the brokers deliver different things, of which at least one is a dead letter.</summary>
+    /// <summary>Whether the deliveries differ, and at least one differing delivery is a dead letter.</summary>
     public bool IsInDeadLetters =>
         FirstOtherDelivery is (Method theirs, Method ours) && theirs.LastDeathQueue + ours.LastDeathQueue != "";
 
-    /// <summary>The queues with another number of ready messages, and how many more RaftMQ has.</summary>
+    /// <summary>The queues whose counts of ready messages differ, and how many more messages RaftMQ has.</summary>
     public IReadOnlyList<(string Queue, long Surplus)> OtherCounts =>
     [
         .. from theirs in Missing
@@ -68,7 +68,7 @@ internal sealed class Difference
     /// <summary>How many more messages RaftMQ has delivered in this step or has ready, in all queues together.</summary>
     public long Surplus => MessagesIn(Extra) - MessagesIn(Missing);
 
-    /// <summary>Whether RaftMQ has hung, reported an internal error or dropped the socket. Nothing allows that.</summary>
+    /// <summary>Whether RaftMQ has hung, reported an internal error or dropped the socket. This is never allowed.</summary>
     public bool IsFailure =>
         Extra.Any(seen => seen.Name is "failure" or "socket.closed" || seen.Fields.Integer("reply-code") == 541);
 

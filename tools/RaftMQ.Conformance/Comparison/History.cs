@@ -3,7 +3,7 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>Answers questions about what a program has done on RabbitMQ.</summary>
+/// <summary>Queries on what a program has done on RabbitMQ.</summary>
 internal sealed class History(Recording recording)
 {
     /// <summary>The steps that RabbitMQ did not refuse, in their order.</summary>
@@ -32,14 +32,17 @@ internal sealed class History(Recording recording)
     public IEnumerable<List<Method>> Commits => recording.Steps.Select((_, index) => Committed(index));
 
     /// <summary>
-    /// Whether a queue retries its dead letters, and their target can have refused one: it may be full, or its route is new.
+    /// Whether a queue retries its dead letters, and the target may have refused a dead letter because the target was full or the
+    /// route is new.
     /// </summary>
     public bool MayHoldDeadLetters => AnyQueueHas("dead-letter-strategy", "at-least-once")
         && (Queues.Any(HasLimit)
             || recording.Steps.SkipWhile(step => step.Name != "basic.publish")
                 .Any(step => step.Channel == 0 || MayChangeRoutes(step)));
 
-    /// <summary>Whether a dead letter may leave with a later log entry: its route needs headers, or it is retried.</summary>
+    /// <summary>
+    /// Whether a dead letter may be forwarded by a later log entry, because routing needs its headers or it is retried.
+    /// </summary>
     public bool MayDelayDeadLetters => MayHoldDeadLetters || (AnyQueueHas("dead-letter-exchange") && _accepted.Exists(step =>
         step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
 
@@ -70,7 +73,7 @@ internal sealed class History(Recording recording)
     /// <summary>Whether a message of this queue may be dropped or expire.</summary>
     public bool GivesUpMessages(string queue) => HasLimit(queue) || HasShortTime(queue);
 
-    /// <summary>Whether the priorities of messages decide which of them the queue gives up.</summary>
+    /// <summary>Whether the priorities of messages decide which messages the queue drops.</summary>
     public bool RanksAndGivesUp(string queue) => GivesUpMessages(queue) && (IsQuorum(queue) || Has(queue, "max-priority"))
         && _accepted.Exists(step => step.Name == "basic.publish" && step.Fields.Integer("priority") > 0);
 
@@ -101,15 +104,17 @@ internal sealed class History(Recording recording)
     public bool CameFromQuorumQueue(Method delivery) =>
         Deliveries.Any(earlier => earlier.Body == delivery.Body && IsQuorum(earlier.Queue));
 
-    /// <summary>Whether two messages may have returned to a quorum queue, or one to a queue without a delivery limit.</summary>
+    /// <summary>
+    /// Whether two messages may have been requeued in a quorum queue. Without a delivery limit, one message suffices.
+    /// </summary>
     public bool MayHaveAnotherHead(string queue) =>
         IsQuorum(queue) && Deliveries.Count(each => each.Queue == queue) > (Has(queue, "delivery-limit", -1L) ? 0 : 1);
 
-    /// <summary>How many consumers and <c>basic.get</c> a channel has had.</summary>
+    /// <summary>The number of consumers and <c>basic.get</c> calls that a channel has had.</summary>
     public int SourcesOf(int channel) =>
         _accepted.Count(step => step.Channel == channel && step.Name is "basic.consume" or "basic.get");
 
-    /// <summary>The steps of all channels during a transaction; none if the step at this index is no commit.</summary>
+    /// <summary>The steps of all channels during a transaction; empty if the step at this index is not a commit.</summary>
     public IEnumerable<Method> TransactionBefore(Index index) => recording.Steps[index] is { Name: "tx.commit" } commit
         ? recording.Steps.Take(..index).Reverse()
             .TakeWhile(step => step.Channel != commit.Channel || step.Name is not ("tx.commit" or "tx.rollback")).Reverse()

@@ -4,12 +4,14 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>Compares programs on RabbitMQ and on clusters of RaftMQ, and reports the result. Many may run at once.</summary>
+/// <summary>Compares programs on RabbitMQ and on clusters of RaftMQ, and reports the result. Thread-safe.</summary>
 /// <param name="rabbit">Null if all programs are recorded. Then no difference is confirmed or shrunk.</param>
 /// <param name="timeout">See <see cref="Runner.ReplayAsync"/>.</param>
 internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster> clusters, TimeSpan timeout)
 {
-    /// <summary>The patience of each further run on RabbitMQ. A race needs speed to show, a late event needs time.</summary>
+    /// <summary>
+    /// The <c>patience</c> of each repetition on RabbitMQ. A race shows with short pauses, a late event with long pauses.
+    /// </summary>
     private static readonly int[] Repeats = [4, 1, 2, 1];
 
     private readonly Lock _gate = new();
@@ -19,23 +21,23 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
     private long _steps;
     private long _comparedSteps;
 
-    /// <summary>Called for one difference at a time, when <see cref="Differences"/> already has it.</summary>
+    /// <summary>Raised for one difference at a time, after the difference was added to <see cref="Differences"/>.</summary>
     public event Action<Difference>? Differed;
 
     public Coverage Coverage { get; } = new();
 
     public int Compared { get; private set; }
 
-    /// <summary>The programs on which RabbitMQ disagreed with itself.</summary>
+    /// <summary>The number of programs for which RabbitMQ was not deterministic.</summary>
     public int Discarded { get; private set; }
 
-    /// <summary>The programs that an allowed difference ended before their last step was compared.</summary>
+    /// <summary>The number of programs that an allowed difference ended before their last step was compared.</summary>
     public int CutShort { get; private set; }
 
     public IReadOnlyList<Difference> Differences => [.. _differences.Select(each => each.Difference)];
 
     /// <summary>Records a program, and checks that RabbitMQ does the same again.</summary>
-    /// <returns>Null if RabbitMQ disagrees with itself.</returns>
+    /// <returns>Null if a repetition gives another result.</returns>
     public static async Task<Recording?> RecordRepeatablyAsync(BrokerAddress rabbit, Recording program, int repeats) =>
         await Runner.RecordAsync(rabbit, program, patience: 2) is { } recording
         && await IsRepeatableAsync(rabbit, recording, repeats)
@@ -79,7 +81,7 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
 
     /// <summary>Prints the shortest programs of each signature.</summary>
     /// <param name="examples">How many programs of each signature to print.</param>
-    /// <param name="shrink">Whether to shrink them first. That needs RabbitMQ.</param>
+    /// <param name="shrink">Whether to shrink the programs first. Shrinking needs RabbitMQ.</param>
     /// <param name="withEvents">See <see cref="Difference.Describe"/>.</param>
     public Task PrintDifferencesAsync(TextWriter output, int examples, bool shrink, bool withEvents) => Parallel.ForEachAsync(
         _differences.GroupBy(each => each.Difference.Signature).OrderByDescending(group => group.Count()),

@@ -6,13 +6,13 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>What a replay has shown.</summary>
-/// <param name="ComparedSteps">Fewer than the program has, if a difference ended it.</param>
+/// <param name="ComparedSteps">Fewer than the steps of the program if a difference ended the replay.</param>
 /// <param name="Hits">The allowed differences that occurred, each with an example.</param>
 /// <param name="Difference">The first difference that is not allowed.</param>
 internal sealed record Verdict(
     int ComparedSteps, IReadOnlyDictionary<AllowedDifference, Difference> Hits, Difference? Difference);
 
-/// <summary>Runs programs. After each step it waits until the broker has settled, so that the steps do not race.</summary>
+/// <summary>Runs programs. Waits after each step until the broker is idle, so that the steps do not race.</summary>
 internal static class Runner
 {
     private const int MaxRounds = 60;
@@ -20,13 +20,17 @@ internal static class Runner
     /// <summary>A pause in which RaftMQ reads the headers of a dead letter from its log, and routes it.</summary>
     private const int LateRouteMs = 3 * Setting.ShortTimeMs;
 
-    /// <summary>How long an allowed difference must last. On a slow machine, a state on the way can look like one.</summary>
+    /// <summary>
+    /// How long an allowed difference must last. On a slow machine, a transient state can look like a difference.
+    /// </summary>
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>Runs a program on the reference broker. A step has settled when two observations in a row are equal.</summary>
-    /// <param name="patience">Multiplies the pause between two observations. From 4 on, it also imitates a slow network,
-    /// which separates the messages of a burst.</param>
-    /// <returns>Null if a step does not settle.</returns>
+    /// <summary>Runs a program on the reference broker. A step is complete when two observations in a row are equal.</summary>
+    /// <param name="patience">
+    /// A factor for the pause between two observations. A value of 4 or more also imitates a slow network, which separates the
+    /// messages of a burst.
+    /// </param>
+    /// <returns>Null if the observations of a step keep changing.</returns>
     public static async Task<Recording?> RecordAsync(BrokerAddress broker, Recording program, int patience)
     {
         await using var client = new ProgramClient(broker, copyPauseMs: patience >= 4 ? 5 * Setting.ShortTimeMs : 0);
@@ -58,8 +62,10 @@ internal static class Runner
         return program with { Observations = observations };
     }
 
-    /// <summary>Runs a recorded program. After each step it waits for the recorded observation, so load cannot fail it.</summary>
-    /// <param name="timeout">How long another observation must last to count as a difference.</param>
+    /// <summary>
+    /// Runs a recorded program. Waits after each step for the recorded observation, so a busy machine causes no failure.
+    /// </summary>
+    /// <param name="timeout">How long a differing observation must last to count as a difference.</param>
     public static async Task<Verdict> ReplayAsync(BrokerAddress broker, Recording recording, TimeSpan timeout)
     {
         await using var client = new ProgramClient(broker);
@@ -113,7 +119,7 @@ internal static class Runner
             bool isStable = round > 0 && seen.SequenceEqual(before);
             if (seen.SequenceEqual(recording.Observations[index]))
             {
-                // After the last step, no later one would show a duplicate that comes late.
+                // The last step needs the pause too, because no later step would show a late duplicate.
                 if (isStable || (timerPauseMs == 0 && index < recording.Steps.Count - 1))
                 {
                     return null;
@@ -133,11 +139,13 @@ internal static class Runner
         }
     }
 
-    /// <summary>A pause in which every short time to live ends; 0 if the program has had none up to this step.</summary>
+    /// <summary>A pause in which every short TTL expires; 0 if the program has had no short TTL up to this step.</summary>
     private static int TimerPauseMs(Recording program, int index) =>
         program.Steps.Take(index + 1).Any(step => HasShortTime(step.Fields)) ? 3 * Setting.ShortTimeMs : 0;
 
-    /// <summary>Whether a dead letter may arrive late in a full queue, whose count does not show that.</summary>
+    /// <summary>
+    /// Whether a dead letter may arrive late in a full queue. The count of a full queue does not show the arrival.
+    /// </summary>
     private static bool MayArriveUnseen(History history) => history.MayDelayDeadLetters && history.Queues.Any(history.HasLimit);
 
     private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested

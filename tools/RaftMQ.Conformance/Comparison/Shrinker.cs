@@ -5,11 +5,10 @@ namespace RaftMQ.Conformance.Comparison;
 /// <summary>Removes steps and fields from a program for as long as it still shows a difference with the same signature.</summary>
 internal static class Shrinker
 {
-    /// <summary>Without these fields a step has another meaning, not a simpler one.</summary>
+    /// <summary>These fields are never removed: without them a step has a different meaning.</summary>
     private static readonly string[] Essential = ["queue", "alias", "body", "consumer-tag", "name", "pattern", "type", "pick"];
 
-    /// <param name="difference">Where to begin.</param>
-    /// <param name="compare">Runs steps on both brokers. It returns null if they agree.</param>
+    /// <param name="compare">Runs steps on both brokers. Returns null if the brokers agree.</param>
     public static async Task<Difference> ShrinkAsync(
         Difference difference, Func<IReadOnlyList<Method>, Task<Difference?>> compare)
     {

@@ -128,11 +128,11 @@ internal sealed partial class Generator
             return;
         }
 
-        // RabbitMQ does not say which of two policies with the same priority wins. So each name has priorities of its own.
+        // RabbitMQ does not define which of two policies with the same priority wins. So each name has its own priorities.
         int name = _random.Next(3);
         string definition = Settings(place) is { Length: > 0 } some ? some : $"max-length={Word("1 2 3")}";
 
-        // The name of a server-named queue is random, but never ends with a digit. No pattern may depend on the rest of it.
+        // The name of a server-named queue is random, but never ends with a digit. Patterns may rely only on this fact.
         string pattern = Word(@".* .* .* """" ^q ^q0$ q1$ ""^q[01]$"" ^(q0|q2|e0)$ ^(?!q1).* \d$ ^e ^(?!amq\.) ^Q 0$");
         string applyTo = Maybe(70, $"apply-to={Word("all queues queues classic_queues quorum_queues exchanges streams")}");
         int priority = name + Pick(-3, 0, 3);

@@ -1,7 +1,7 @@
 namespace RaftMQ.Conformance.Programs;
 
 /// <summary>
-/// What a program may use. Each program gets a few features, so that they meet often in few steps (Groce et al., "Swarm
+/// What a program may use. Each program gets only a few features, so that they interact often in few steps (Groce et al., "Swarm
 /// Testing", 2012).
 /// </summary>
 internal enum Feature
@@ -27,7 +27,7 @@ internal enum Feature
 /// </summary>
 internal sealed partial class Generator
 {
-    /// <summary>For declarations and for most mistakes, so that the other channels keep their consumers.</summary>
+    /// <summary>The channel for declarations and for most mistakes, so that the other channels keep their consumers.</summary>
     private const int Spare = 4;
 
     private readonly Random _random;
@@ -164,7 +164,9 @@ internal sealed partial class Generator
         }
     }
 
-    /// <summary>A worker refuses a message several times, and follows it through the ring of dead-letter queues.</summary>
+    /// <summary>
+    /// A worker rejects a message several times, and follows the message through the ring of dead-letter queues.
+    /// </summary>
     private void FailRepeatedly()
     {
         (int channel, int index) = (Pick(_channels), Pick(0, _random.Next(_queues.Count)));

@@ -16,7 +16,7 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public bool IsClose => Name is "channel.close" or "connection.close" or "socket.kill";
 
-    /// <summary>Whether the step can return, settle or drop several messages.</summary>
+    /// <summary>Whether the step can requeue, settle or drop several messages.</summary>
     public bool MayMoveSeveral => IsClose || Fields.Flag("multiple") || Channel == 0 || Name is "basic.recover" or "tx.commit";
 
     /// <summary>Whether the step is a publish that can add several messages to queues.</summary>
@@ -27,7 +27,7 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     public IEnumerable<(string Queue, string Reason)> Deaths => (Headers.GetValueOrDefault("x-death") as List<object?> ?? [])
         .OfType<Table>().Select(death => (death.Text("queue"), death.Text("reason")));
 
-    /// <summary>Tells the messages of a program apart: the body, or for an empty one the other fields.</summary>
+    /// <summary>Identifies a message within a program: the body, or the other fields if the body is empty.</summary>
     public string Identity => Body != "" ? Body
         : $"{Fields.Without("consumer-tag", "redelivered", "messages", "headers")} {Headers.Without("x-delivery-count")}";
 
@@ -39,7 +39,7 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public long Messages => Fields.Integer("messages");
 
-    /// <summary>Empty unless it is the delivery of a dead letter.</summary>
+    /// <summary>Empty unless the method is the delivery of a dead letter.</summary>
     public string LastDeathQueue => Headers.Text("x-last-death-queue");
 
     public Table Arguments => Fields.Nested("arguments");

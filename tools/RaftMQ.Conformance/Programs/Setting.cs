@@ -12,14 +12,16 @@ internal enum Places
     Everywhere = Argument | Policy | OperatorPolicy,
 }
 
-/// <summary>A queue argument or policy key of RabbitMQ 4.2. Those of streams are left out.</summary>
+/// <summary>A queue argument or policy key of RabbitMQ 4.2. The settings of streams are omitted.</summary>
 /// <param name="Key">The policy key. The argument has the prefix <c>x-</c>.</param>
 /// <param name="Feature">The programs that use the setting.</param>
 /// <param name="Valid">Usual values, separated by spaces. A repeated value is more likely.</param>
 /// <param name="Odd">Values at and beyond the bounds, and of other types.</param>
 internal sealed record Setting(string Key, Feature Feature, Places Places, string Valid, string Odd)
 {
-    /// <summary>The only time between 0 and one hour in programs. A step ends only after this time has passed.</summary>
+    /// <summary>
+    /// The only duration between 0 and one hour that programs use. A step ends only after this time has passed.
+    /// </summary>
     public const int ShortTimeMs = 20;
 
     private const string OddCounts = "-1 two \"2\" 1.5 true null [1] 4294967296 9007199254740993";

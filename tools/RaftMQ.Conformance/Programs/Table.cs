@@ -38,14 +38,14 @@ internal sealed partial class Table : OrderedDictionary<string, object?>
     /// <summary>False if the field is missing.</summary>
     public bool Flag(string name) => this.GetValueOrDefault(name) is true;
 
-    /// <summary>0 if the field is missing or no integer.</summary>
+    /// <summary>0 if the field is missing or not an integer.</summary>
     public long Integer(string name) =>
         this.GetValueOrDefault(name) switch { long value => value, TypedInteger typed => typed.Value, _ => 0 };
 
-    /// <summary>Empty if the field is missing or no string.</summary>
+    /// <summary>Empty if the field is missing or not a string.</summary>
     public string Text(string name) => this.GetValueOrDefault(name) as string ?? "";
 
-    /// <summary>Empty if the field is missing or no table.</summary>
+    /// <summary>Empty if the field is missing or not a table.</summary>
     public Table Nested(string name) => this.GetValueOrDefault(name) as Table ?? [];
 
     public Table With(string name, object? value) => new(this) { [name] = value };

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Controls;
 
 /// <summary>
-/// Everything that a story or the visitor can do. An action is a word with arguments, such as
-/// "link.1.2.cut". One that makes no sense at its time has no effect.
+/// Everything that a story or the visitor can do. An action is a word with arguments, such as "link.1.2.cut". An action that is
+/// not possible in the current state has no effect.
 /// </summary>
 internal sealed class Actions
 {
@@ -33,7 +33,7 @@ internal sealed class Actions
 
     public Traffic Traffic { get; }
 
-    /// <summary>Returns the code of an action. It must run as an event of the cluster.</summary>
+    /// <summary>Returns a delegate that executes an action. The delegate must run as an event of the cluster.</summary>
     /// <exception cref="FormatException">There is no such action.</exception>
     public Action Parse(string text) => text.Split('.') switch
     {

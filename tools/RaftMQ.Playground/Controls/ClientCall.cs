@@ -21,13 +21,13 @@ internal sealed class ClientCall
 
     public required Func<OperationResult, string> LabelOfReply { get; init; }
 
-    /// <summary>Gets the reply of the queues, or null if there is none.</summary>
+    /// <summary>Called with the result, or with null if no reply arrives.</summary>
     public required Action<OperationResult?> OnEnded { get; init; }
 
-    /// <summary>When the client gives up, in simulated microseconds.</summary>
+    /// <summary>When the request times out, in simulated microseconds.</summary>
     public required long GivesUpAt { get; init; }
 
-    /// <summary>The reply on its way.</summary>
+    /// <summary>The reply, while it is in flight.</summary>
     public Flight? Reply { get; set; }
 
     public bool IsConnected => Process.Node.Process == Process;

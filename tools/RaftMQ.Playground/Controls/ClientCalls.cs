@@ -13,8 +13,7 @@ internal sealed class ClientCalls(SimulatedCluster cluster, Flights flights)
     private readonly List<ClientCall> _open = [];
 
     /// <summary>
-    /// The process that a client connects to: the leader's, so that the picture is simple.
-    /// Without a leader it is that of any member.
+    /// The process that a client connects to: the leader, to keep the picture simple, or any member if there is no leader.
     /// </summary>
     public SimulatedProcess? Pick() => cluster.Nodes.Select(node => node.Process)
         .Where(process => process is { IsPaused: false, Replica.IsMember: true })
@@ -35,7 +34,7 @@ internal sealed class ClientCalls(SimulatedCluster cluster, Flights flights)
         });
     }
 
-    /// <summary>Ends the calls whose process has ended, or whose client gives up.</summary>
+    /// <summary>Ends the calls that have timed out or whose process has ended.</summary>
     public void Update()
     {
         for (int i = _open.Count - 1; i >= 0; i--)

@@ -11,13 +11,10 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Controls;
 
 /// <summary>
-/// Receives one message at a time, like <c>basic.get</c> of AMQP. It holds the message until it
-/// accepts it or its connection ends. Each message has its own session.
+/// Receives one message at a time, like <c>basic.get</c> of AMQP. The consumer holds the message until the message is accepted or
+/// the connection ends. Each message has its own session.
 /// </summary>
 /// <param name="index">0 for consumer A, 1 for B.</param>
-/// <param name="cluster">The cluster.</param>
-/// <param name="calls">Carries its requests.</param>
-/// <param name="journal">Gets its notes.</param>
 internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls calls, Journal journal)
 {
     private SimulatedProcess? _process;
@@ -32,10 +29,10 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
 
     public string? Body => Held is { } held ? BodyOf(held) : null;
 
-    /// <summary>The sessions of A have even numbers, those of B odd ones.</summary>
+    /// <summary>The sessions of A have even ids, and the sessions of B have odd ids.</summary>
     public static string NameOf(uint session) => session % 2 == 0 ? "A" : "B";
 
-    /// <summary>Asks for a message. A dead consumer starts again.</summary>
+    /// <summary>Requests a message. Restarts the consumer if it is dead.</summary>
     public void Receive()
     {
         if (State is "idle" or "dead" && calls.Pick() is { } process)

@@ -8,9 +8,7 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
 {
     private const long SlowUs = 60_000;
 
-    /// <param name="from">One node.</param>
-    /// <param name="to">The other node.</param>
-    /// <param name="state">"ok", "slow", "cut", or "oneway" for only from the first node.</param>
+    /// <param name="state">"ok", "slow", "cut", or "oneway": only the messages of the first node arrive.</param>
     public void Set(int from, int to, string state)
     {
         Change(from, to, state);

@@ -22,7 +22,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
     /// <summary>The nodes in the picture.</summary>
     public List<SimulatedNode> Shown { get; } = [];
 
-    /// <summary>Whether a node is left that was never used.</summary>
+    /// <summary>Whether an unused node is left.</summary>
     public bool CanAdd => _used < cluster.Nodes.Count;
 
     /// <summary>Starts the nodes of the first configuration.</summary>
@@ -34,7 +34,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         }
     }
 
-    /// <summary>The process ends, and nobody starts it again.</summary>
+    /// <summary>Kills the process. The node is not restarted automatically.</summary>
     public static void Crash(SimulatedNode node)
     {
         node.StaysDown = true;
@@ -50,7 +50,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         }
     }
 
-    /// <summary>The node gets an empty disk, and starts again soon.</summary>
+    /// <summary>Gives the node an empty disk, and restarts the node soon.</summary>
     public void Wipe(SimulatedNode node)
     {
         if (Shown.Contains(node))
@@ -103,7 +103,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         return Shown[^1];
     }
 
-    /// <summary>Asks the leader until it accepts or refuses. Asking twice does no harm.</summary>
+    /// <summary>Retries until the leader accepts or refuses the change. The request is idempotent.</summary>
     private void Ask(ClusterChange change, int attemptsLeft)
     {
         var request = new PendingChange(change);

@@ -11,8 +11,7 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Controls;
 
 /// <summary>
-/// Publishes the messages m1, m2 and so on. Without a confirmation it repeats the request with the
-/// same idempotency key.
+/// Publishes the messages m1, m2 and so on. Without a confirm, the publisher retries with the same idempotency key.
 /// </summary>
 internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Journal journal)
 {
@@ -24,10 +23,10 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
 
     public List<Publication> Publications { get; } = [];
 
-    /// <summary>How many publications are neither confirmed nor given up.</summary>
+    /// <summary>The number of publications that are neither confirmed nor abandoned.</summary>
     public int Waiting { get; private set; }
 
-    /// <summary>A message that comes back is ready at once, and is never parked.</summary>
+    /// <summary>In this queue a requeued message is ready at once, and is never parked.</summary>
     public void DeclareQueue() => calls.Pick()?.Post(new RequestInput(
         new PendingOperation(QueueRequest.Of(new DeclareQueue(Queue, new QueueSettings { RetryDelayMs = 0, MaxFailures = 0 })))
         {
@@ -35,7 +34,7 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
         }));
 
     /// <param name="node">The node for the first attempt; null for the leader.</param>
-    /// <param name="repeats">Whether it tries again.</param>
+    /// <param name="repeats">Whether the publisher retries.</param>
     public void Publish(SimulatedNode? node, bool repeats)
     {
         Publications.Add(new Publication($"m{Publications.Count + 1}", repeats));
@@ -105,6 +104,6 @@ internal sealed class Publication(string name, bool repeats)
 
     public int Attempts { get; set; }
 
-    /// <summary>The log index that the confirmation names; 0 without one.</summary>
+    /// <summary>The log index in the confirm; 0 without a confirm.</summary>
     public ulong Entry { get; set; }
 }

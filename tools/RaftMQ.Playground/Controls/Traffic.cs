@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Controls;
 
-/// <summary>Lets the clients publish, receive and accept by themselves, in turns.</summary>
+/// <summary>Lets the clients publish, receive and accept automatically, in turn.</summary>
 internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Consumer[] consumers)
 {
     private const long IntervalUs = 60_000;

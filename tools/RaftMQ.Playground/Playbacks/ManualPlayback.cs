@@ -9,8 +9,8 @@ namespace RaftMQ.Playground.Playbacks;
 internal sealed class ManualPlayback : Playback
 {
     /// <summary>
-    /// How long a message travels, in microseconds. That is long enough to see it beside the
-    /// timers of production: a heartbeat every 50 ms, an election after 200 to 400 ms.
+    /// The network delay in microseconds. The delay is long enough to be visible beside the production timers: a heartbeat every
+    /// 50 ms, an election after 200 to 400 ms.
     /// </summary>
     public const long DelayUs = 12_000;
 

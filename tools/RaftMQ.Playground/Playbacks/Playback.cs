@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Playbacks;
 
 /// <summary>
-/// A simulated cluster that only goes forward. It stops only between two moments; a moment is all
-/// events with the same time. So the result does not depend on where it stopped on the way.
+/// A simulated cluster that only goes forward. A moment is all events with the same time, and a playback stops only between two
+/// moments. So the result does not depend on where the playback has stopped before.
 /// </summary>
 internal abstract class Playback
 {
@@ -29,21 +29,21 @@ internal abstract class Playback
 
     public Narrator Narrator { get; }
 
-    /// <summary>The time in microseconds. It may be after the last event.</summary>
+    /// <summary>The time in microseconds. May be later than the last event.</summary>
     public long Now { get; private set; }
 
-    /// <summary>The earliest time that the visitor sees; null while it is not reached.</summary>
+    /// <summary>The earliest time that the visitor sees; null until that time is reached.</summary>
     public long? Start { get; protected set; }
 
-    /// <summary>Grows with every change other than of the time.</summary>
+    /// <summary>Counts all changes except the passing of time.</summary>
     public long Changes { get; protected set; }
 
-    /// <summary>The address that leads here.</summary>
+    /// <summary>The address that reproduces the current state.</summary>
     public abstract Address Address { get; }
 
     public virtual StoryPlayer? Story => null;
 
-    /// <summary>Whether it cannot go on: a check has failed, or a run or step is over.</summary>
+    /// <summary>Whether the playback cannot continue: a check has failed, or the simulation or the story step is over.</summary>
     public abstract bool IsStopped { get; }
 
     /// <summary>The time of the next moment.</summary>
@@ -52,8 +52,8 @@ internal abstract class Playback
     public static Playback Of(Address address) =>
         address.Run is { } run ? new SimulatorPlayback(run) : new ManualPlayback(address);
 
-    /// <summary>Handles some moments. It never stops before <see cref="Start"/>.</summary>
-    /// <returns>Whether it has reached the target or the goal, or cannot go on.</returns>
+    /// <summary>Handles some moments, and never stops before <see cref="Start"/>.</summary>
+    /// <returns>Whether the playback has reached the target time or the goal, or cannot continue.</returns>
     public bool Advance(long target, Func<bool>? isAtGoal, int moments)
     {
         for (Act(); !IsStopped && (Start is null || isAtGoal?.Invoke() != true); Act())
@@ -108,6 +108,6 @@ internal abstract class Playback
         Changes++;
     }
 
-    /// <summary>The simulator, too, counts an exception as a failure of the run.</summary>
+    /// <summary>An exception counts as a failure of the simulation, as in the simulator.</summary>
     protected void ReportInternalError(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
 }

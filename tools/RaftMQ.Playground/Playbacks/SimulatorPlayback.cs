@@ -3,7 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Playground.Playbacks;
 
-/// <summary>A run of the simulator, event for event. The visitor can only watch.</summary>
+/// <summary>Replays a simulation event by event. The visitor can only watch.</summary>
 internal sealed class SimulatorPlayback : Playback
 {
     private readonly SteppedSimulation _run;
@@ -18,7 +18,7 @@ internal sealed class SimulatorPlayback : Playback
 
     public override Address Address { get; }
 
-    /// <summary>The cluster after its last event; null until the run has ended.</summary>
+    /// <summary>The cluster after its last event; null until the simulation has ended.</summary>
     public Frame? LastPicture { get; private set; }
 
     public override bool IsStopped => _run.HasEnded || Cluster.Findings.First is not null;
@@ -27,8 +27,8 @@ internal sealed class SimulatorPlayback : Playback
         throw new FormatException("a run of the simulator takes no actions; choose \"Free play\" instead");
 
     /// <summary>
-    /// The last checks are part of the trace hash, also after a failure. They switch all nodes off,
-    /// so the picture is taken before them.
+    /// The final checks are part of the trace hash, even after a failure. They switch all nodes off, so the picture is taken
+    /// first.
     /// </summary>
     protected override void Act()
     {

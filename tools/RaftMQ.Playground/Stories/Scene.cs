@@ -13,11 +13,11 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
     /// <summary>The nodes that run and are not paused.</summary>
     public int[] Active => [.. actions.Members.Shown.Where(node => node.Process is { IsPaused: false }).Select(node => node.Id)];
 
-    /// <summary>The active node that leads the latest term; 0 for none.</summary>
+    /// <summary>The active node that is leader in the latest term; 0 for none.</summary>
     public int Leader => SimulatedCluster.LeaderOf(actions.Members.Shown.Where(node => node.Process is { IsPaused: false }))?.Id
         ?? 0;
 
-    /// <summary>Whether no message is on its way.</summary>
+    /// <summary>Whether no message is in flight.</summary>
     public bool IsQuiet => !flights.UnderWay.Any();
 
     /// <summary>Whether all active nodes have applied the whole log of a leader.</summary>
@@ -38,8 +38,8 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
 
     public Consumer B => actions.Consumers[1];
 
-    /// <summary>Schedules an empty event, so that a wait can end exactly then.</summary>
-    /// <returns>Its time.</returns>
+    /// <summary>Schedules an empty event, so that a wait can end at exactly that time.</summary>
+    /// <returns>The time of the event.</returns>
     public long StopIn(long lengthUs)
     {
         cluster.At(Now + lengthUs, actions.Update);
@@ -70,7 +70,7 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
     public ulong Match(int leader, int follower) =>
         Core(leader).Peers.TryGetValue(new NodeId((uint)follower), out PeerProgress? peer) ? peer.MatchIndex.Value : 0;
 
-    /// <summary>The nodes with an entry on their disks, such as "1 2", down or not.</summary>
+    /// <summary>The nodes that have an entry on disk, such as "1 2". Includes nodes that are down.</summary>
     public string Holders(ulong index, ulong term) => string.Join(' ', Storing(index, term));
 
     public int[] Storing(ulong index, ulong term) =>
@@ -79,6 +79,6 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
     /// <summary>The time left on the election timer of a node, in milliseconds.</summary>
     public long TimerMs(int node) => (NodeViews.TimerEndOf(cluster, cluster.Nodes[node].Process!) - Now) / 1_000;
 
-    /// <summary>Whether a message of this kind is on its way.</summary>
+    /// <summary>Whether a message of this kind is in flight.</summary>
     public bool IsSending(string kind) => flights.UnderWay.Any(flight => flight.Kind == kind && !flight.IsLost);
 }

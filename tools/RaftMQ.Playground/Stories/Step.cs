@@ -7,7 +7,7 @@ internal sealed class Step(string sentence)
 
     public List<Move> Moves { get; } = [];
 
-    /// <summary>Carries out actions (<see cref="Controls.Actions"/>).</summary>
+    /// <summary>Executes actions (<see cref="Controls.Actions"/>).</summary>
     public Step Do(params string[] actions)
     {
         Moves.AddRange(actions.Select(action => new Move { Action = action }));
@@ -27,7 +27,7 @@ internal sealed class Step(string sentence)
         return Remember(scene => end = scene.StopIn(lengthUs)).Watch(scene => scene.Now >= end);
     }
 
-    /// <summary>Reads something for later moves.</summary>
+    /// <summary>Reads a value for later moves.</summary>
     public Step Remember(Action<Scene> read) => Add(new Move { Read = read });
 
     /// <summary>Checks a claim, and shows it with the result.</summary>

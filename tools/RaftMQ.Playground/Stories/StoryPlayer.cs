@@ -2,10 +2,8 @@ using RaftMQ.Playground.Views;
 
 namespace RaftMQ.Playground.Stories;
 
-/// <summary>Makes the moves of a story when their time has come.</summary>
-/// <param name="story">The story.</param>
-/// <param name="scene">The cluster.</param>
-/// <param name="execute">Carries out an action at the current time.</param>
+/// <summary>Executes the moves of a story when they are due.</summary>
+/// <param name="execute">Executes an action at the current time.</param>
 internal sealed class StoryPlayer(Story story, Scene scene, Action<string> execute)
 {
     private const long LongestWaitUs = 20_000_000;

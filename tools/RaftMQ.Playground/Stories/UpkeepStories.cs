@@ -2,7 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Playground.Stories;
 
-/// <summary>Stories about snapshots (§7) and changes of the members (§6).</summary>
+/// <summary>Stories about snapshots (§7) and membership changes (§6).</summary>
 internal static class UpkeepStories
 {
     public static Story Compaction()

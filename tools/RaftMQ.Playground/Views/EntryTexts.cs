@@ -8,14 +8,16 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>Says what log entries contain.</summary>
+/// <summary>Describes the contents of log entries.</summary>
 internal sealed class EntryTexts(SimulatedCluster cluster)
 {
     private const int MaxBodyBytes = 5;
 
     private readonly Dictionary<(ulong Index, ulong Term), EntryView> _known = [];
 
-    /// <summary>The body of a message, if it is a short name. The simulator's are not.</summary>
+    /// <summary>
+    /// The body of a message if the body is a short name; otherwise null, as for the messages of the simulator.
+    /// </summary>
     public static string? NameOf(ReadOnlySpan<byte> body) =>
         body is [(byte)'m', _, ..] && body.Length <= MaxBodyBytes && !body[1..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
             ? Encoding.ASCII.GetString(body) : null;
@@ -68,7 +70,8 @@ internal sealed class EntryTexts(SimulatedCluster cluster)
     private (string Label, string Text) Describe(IOperation operation) => operation switch
     {
         Publish publish => NameOf(publish.Content.Body.Span) is { } name ? (name, $"publish {name}") : ("pub", "publish"),
-        Receive receive when cluster.Plan.Clients == 0 => ("get", $"give a message to consumer {Consumer.NameOf(receive.Session)}"),
+        Receive receive when cluster.Plan.Clients == 0 =>
+            ("get", $"give a message to consumer {Consumer.NameOf(receive.Session)}"),
         Receive => ("get", "give out messages"),
         Settle settle => ("acc", settle.Outcome == SettleOutcome.Accept ? "accept" : $"settle: {settle.Outcome}"),
         DeclareQueue declare => ("new", $"create the queue {declare.Queue}"),

@@ -6,7 +6,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>The messages that are on their way, between nodes and to or from clients.</summary>
+/// <summary>The messages in flight, between nodes and to or from clients.</summary>
 internal sealed class Flights
 {
     private readonly SimulatedCluster _cluster;
@@ -77,13 +77,13 @@ internal sealed class Flights
         _ => null,
     };
 
-    /// <summary>Whether a reply tells the leader of entries that were not acknowledged.</summary>
+    /// <summary>Whether a reply acknowledges entries for the first time.</summary>
     private bool IsNews(AppendEntriesResponse reply) =>
         _cluster.Nodes[(int)reply.To.Node.Value].Replica is { } leader
         && leader.Core.Peers.TryGetValue(reply.From.Node, out PeerProgress? peer) && reply.MatchIndex > peer.MatchIndex;
 }
 
-/// <summary>A message on its way. Its ends are node ids or the names of clients.</summary>
+/// <summary>A message in flight. Sender and receiver are node ids or the names of clients.</summary>
 internal sealed record Flight(int Id, string From, string To, string Kind, string Label, long SentAt, long ArrivesAt)
 {
     public bool IsLost { get; set; }

@@ -32,7 +32,7 @@ internal sealed record Frame
 
     public required Note[] Notes { get; init; }
 
-    /// <summary>Null in a run of the simulator.</summary>
+    /// <summary>Null when the page replays a simulation.</summary>
     public ClientsView? Clients { get; init; }
 
     public StoryView? Story { get; init; }
@@ -45,7 +45,7 @@ internal sealed record Frame
     public string? Trace { get; init; }
 }
 
-/// <summary>A node. Of a node that is down, it shows what is on the disk.</summary>
+/// <summary>A node. For a node that is down, the view shows the contents of the disk.</summary>
 internal sealed record NodeView(int Id, string State, string Role, ulong Term)
 {
     public ulong Base { get; init; }
@@ -61,7 +61,7 @@ internal sealed record NodeView(int Id, string State, string Role, ulong Term)
 
     public int Majority { get; init; }
 
-    /// <summary>The longest time that the election timer can have; 0 if it does not run.</summary>
+    /// <summary>The maximum election timeout; 0 if the election timer does not run.</summary>
     public long TimerUs { get; init; }
 
     public long TimerEndsAt { get; init; }

@@ -8,7 +8,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>Reads a <see cref="Frame"/> from the cluster. It changes nothing there.</summary>
+/// <summary>Builds a <see cref="Frame"/> without changing the cluster.</summary>
 internal static class Frames
 {
     private const int MaxQueues = 4;

@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>What happened last, in sentences, and when anything worth a step happened.</summary>
+/// <summary>The latest events as sentences, and the times of all notable events.</summary>
 internal sealed class Journal(SimulatedCluster cluster)
 {
     private const int Kept = 10;
@@ -13,7 +13,7 @@ internal sealed class Journal(SimulatedCluster cluster)
     /// <summary>The last notes, the oldest first.</summary>
     public IEnumerable<Note> Notes => _notes;
 
-    /// <summary>The times at which single steps stop, in ascending order.</summary>
+    /// <summary>The times at which stepping forward or back stops, in ascending order.</summary>
     public List<long> Marks { get; } = [];
 
     public void Add(string kind, string text)

@@ -3,7 +3,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>Compares each node with what it was before, and writes the changes down.</summary>
+/// <summary>Compares each node with its previous state, and writes the changes to the journal.</summary>
 internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryTexts entries)
 {
     private readonly Seen[] _seen = [.. cluster.Nodes.Select(_ => new Seen())];

@@ -10,7 +10,7 @@ namespace RaftMQ.Playground.Views;
 /// <summary>Reads roles, timers and logs. All logs are shown with the same indexes.</summary>
 internal static class NodeViews
 {
-    /// <summary>How many indexes are shown. The last one is the end of the longest log.</summary>
+    /// <summary>The number of log indexes that are shown. The last column is the end of the longest log.</summary>
     public const int Columns = 14;
 
     public static (ulong FirstIndex, NodeView[] Nodes) Of(Playback playback, SimulatedNode[] nodes)
@@ -26,14 +26,14 @@ internal static class NodeViews
             : Down(playback, node, first)));
     }
 
-    /// <summary>What the disk of a node holds, by the simulator's reference model.</summary>
+    /// <summary>The log on the disk of a node, according to the simulator's reference model.</summary>
     public static ObservedLog DiskOf(SimulatedCluster cluster, SimulatedNode node)
     {
         ServerIdentity identity = node.Identity;
         return node.Folder.IsNew ? new ObservedLog() : cluster.Model.StateOf(identity.Server).Durable;
     }
 
-    /// <summary>When the election timer of a process runs out, in microseconds.</summary>
+    /// <summary>When the election timer of a process expires, in microseconds.</summary>
     public static long TimerEndOf(SimulatedCluster cluster, SimulatedProcess process) =>
         process.NextTickAt + ((process.Replica.Core.Election.TicksLeft - 1) * TickUs(cluster));
 

@@ -21,7 +21,7 @@ internal sealed class FileServer : IDisposable
 
     public string Url { get; }
 
-    /// <summary>Answers requests, one after the other, until it is asked to stop.</summary>
+    /// <summary>Serves requests one after the other, until the token is cancelled.</summary>
     public void Serve(CancellationToken stop)
     {
         while (true)

@@ -5,14 +5,10 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary>
-/// Parses and carries out a command line. Every error becomes one line and an exit code.
-/// </summary>
-/// <param name="make">Makes one run.</param>
-/// <param name="digestsElsewhere">Makes runs in a second process.</param>
-/// <param name="output">The output for results.</param>
+/// <summary>Parses and executes a command line. Every error becomes one line and an exit code.</summary>
+/// <param name="make">Runs one simulation.</param>
+/// <param name="digestsElsewhere">Runs simulations in a second process.</param>
 /// <param name="errors">The output for errors and progress.</param>
-/// <param name="stop">The user's request to stop.</param>
 internal sealed class CommandLine(
     Func<SimulationOptions, SimulationResult> make,
     Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
@@ -23,7 +19,6 @@ internal sealed class CommandLine(
 
     private readonly SharedOptions _options = new();
 
-    /// <summary>Carries out a command line.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public int Run(string[] args)
     {

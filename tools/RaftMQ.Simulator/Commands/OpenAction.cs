@@ -7,9 +7,7 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary>
-/// <c>--seed N --open</c>: shows a run in the playground. A failed run opens at its failure.
-/// </summary>
+/// <summary><c>--seed N --open</c>: shows a simulation in the playground. A failed simulation opens at its failure.</summary>
 internal static class OpenAction
 {
     public static int Run(

@@ -9,7 +9,7 @@ namespace RaftMQ.Simulator.Commands;
 /// <summary>The options of the command line, with their descriptions and limits.</summary>
 internal sealed class SharedOptions
 {
-    /// <summary>The maximum length of a run, in events.</summary>
+    /// <summary>The maximum length of a simulation, in events.</summary>
     public const int MaxEvents = 100_000_000;
 
     private const int UsualEvents = 20_000;
@@ -83,7 +83,7 @@ internal sealed class SharedOptions
         [Seeds, Fresh, Seed, Regressions, Events, Horizon, Profile, Without, Workers, Minutes, StopAtFailure, SituationMinimums,
         Double, Json, Trace, Shrink, Open, Digests];
 
-    /// <summary>The options that all runs of a command line share. Its seed is not used.</summary>
+    /// <summary>The options that all simulations of a command line share. The seed is not used.</summary>
     public SimulationOptions Shared(ParseResult parsed) => new()
     {
         Seed = 0,

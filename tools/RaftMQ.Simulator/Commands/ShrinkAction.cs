@@ -5,9 +5,7 @@ using RaftMQ.Simulator.Shrinking;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary>
-/// <c>--seed N --shrink</c>: prints the smallest run that still fails in the same way.
-/// </summary>
+/// <summary><c>--seed N --shrink</c>: prints the smallest simulation that still fails in the same way.</summary>
 internal static class ShrinkAction
 {
     public static int Run(

@@ -4,7 +4,7 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary><c>--seed N --trace</c>: prints one line for each event of a run.</summary>
+/// <summary><c>--seed N --trace</c>: prints one line for each event of a simulation.</summary>
 internal static class TraceAction
 {
     public static int Run(Func<SimulationOptions, SimulationResult> make, SimulationOptions options, TextWriter output)

@@ -3,20 +3,17 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulator.Coverage;
 
 /// <summary>
-/// The share of runs that must reach each situation. A situation that is reached too rarely shows a
-/// gap in the simulation.
+/// The share of simulations that must reach each situation. A situation that is reached too rarely shows a gap in the coverage.
 /// </summary>
 internal static class SituationMinimums
 {
     /// <summary>
-    /// Client operations for each 1,000 events. With fewer, the nodes mostly exchange messages of
-    /// their own.
+    /// The minimum of client operations per 1,000 events. With fewer, the events are mostly messages between the nodes.
     /// </summary>
     public const double OperationsPerThousandEvents = 20;
 
     private const double Usual = 0.01;
 
-    /// <summary>All situations.</summary>
     public static readonly IReadOnlyList<SituationMinimum> All =
     [
         new(Situation.ConflictTruncation, "conflicting entries removed", Usual),
@@ -103,7 +100,6 @@ internal static class SituationMinimums
 }
 
 /// <summary>A situation and how often it must be reached.</summary>
-/// <param name="Situation">The situation.</param>
-/// <param name="Name">Its name in the table.</param>
-/// <param name="Share">The required share of the runs, from 0 to 1.</param>
+/// <param name="Name">The name in the table.</param>
+/// <param name="Share">The required share of the simulations, from 0 to 1.</param>
 internal sealed record SituationMinimum(Situation Situation, string Name, double Share);

@@ -2,17 +2,15 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulator.Plans;
 
-/// <summary>The runs to make, in order.</summary>
+/// <summary>The simulations to run, in order.</summary>
 /// <param name="Title">A description, for the first line of the table.</param>
-/// <param name="Runs">The runs. Earlier failures come first, because they are the most likely to
-/// fail.</param>
+/// <param name="Runs">Earlier failures come first, because they are the most likely to fail.</param>
 /// <param name="Seeds">The seeds; null if there are only earlier failures.</param>
 internal sealed record Plan(string Title, IReadOnlyList<SimulationOptions> Runs, SeedRange? Seeds)
 {
     /// <summary>Creates a plan: first the earlier failures, then the seeds.</summary>
-    /// <param name="regressions">Runs that failed before.</param>
-    /// <param name="seeds">The seeds, or null.</param>
-    /// <param name="shared">The other options of the seeds. Its seed is not used.</param>
+    /// <param name="regressions">Simulations that failed before.</param>
+    /// <param name="shared">The options for every seed. The seed in these options is not used.</param>
     public static Plan Of(IReadOnlyList<SimulationOptions> regressions, SeedRange? seeds, SimulationOptions shared)
     {
         var runs = new List<SimulationOptions>(regressions);

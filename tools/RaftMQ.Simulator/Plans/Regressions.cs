@@ -5,17 +5,15 @@ using RaftMQ.Simulator.Commands;
 namespace RaftMQ.Simulator.Plans;
 
 /// <summary>
-/// Runs that failed before, one in each line: <c>seed events profile — explanation</c>. Empty lines
-/// and lines that start with # are ignored.
+/// Simulations that failed before, one per line: <c>seed events profile — explanation</c>. Empty lines and lines that start with
+/// # are ignored.
 /// </summary>
 internal static class Regressions
 {
     private const string Form = "seed events profile — explanation";
     private const char Dash = '—';
 
-    /// <summary>Reads a file.</summary>
-    /// <exception cref="InvalidArgumentsException">The file cannot be read, or a line is
-    /// wrong.</exception>
+    /// <exception cref="InvalidArgumentsException">The file cannot be read, or a line is not valid.</exception>
     public static IReadOnlyList<SimulationOptions> Load(string path)
     {
         string[] lines;

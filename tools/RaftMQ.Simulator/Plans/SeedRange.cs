@@ -4,19 +4,14 @@ using System.Globalization;
 namespace RaftMQ.Simulator.Plans;
 
 /// <summary>A range of seeds, written as <c>1..300</c>.</summary>
-/// <param name="First">The first seed.</param>
 /// <param name="Last">The last seed. The range has at most <see cref="MaxSeeds"/> seeds.</param>
 internal readonly record struct SeedRange(ulong First, ulong Last)
 {
-    /// <summary>The maximum number of seeds.</summary>
     public const int MaxSeeds = 1_000_000;
 
     public int Count => (int)(Last - First) + 1;
 
-    /// <summary>
-    /// Returns a range with this number of seeds. It never continues at 0 after the last possible
-    /// seed.
-    /// </summary>
+    /// <summary>Returns a range with this number of seeds. The range never wraps around to 0.</summary>
     public static SeedRange From(ulong first, int count)
     {
         ulong begin = Math.Min(first, ulong.MaxValue - (ulong)(count - 1));
@@ -24,8 +19,6 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     }
 
     /// <summary>Parses <c>A..B</c>.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="range">The range.</param>
     /// <param name="wrong">What is wrong with the text.</param>
     public static bool TryParse(string text, out SeedRange range, [NotNullWhen(false)] out string? wrong)
     {

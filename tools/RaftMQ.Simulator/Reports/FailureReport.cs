@@ -2,9 +2,7 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Reports;
 
-/// <summary>
-/// Prints a failure: what was wrong, the events before it, and the command that repeats it.
-/// </summary>
+/// <summary>Prints a failure: the finding, the last events, and the command that reproduces the failure.</summary>
 internal static class FailureReport
 {
     public static void Write(TextWriter output, Failure failure)

@@ -13,8 +13,8 @@ internal sealed class JsonFile
 
     private readonly string _path;
 
-    /// <summary>Checks before the runs that the file can be written.</summary>
-    /// <exception cref="InvalidArgumentsException">It cannot be written.</exception>
+    /// <summary>Checks before the first simulation that the file can be written.</summary>
+    /// <exception cref="InvalidArgumentsException">The file cannot be written.</exception>
     public JsonFile(string path)
     {
         _path = path;

@@ -4,8 +4,7 @@ using RaftMQ.Simulator.Runs;
 namespace RaftMQ.Simulator.Reports;
 
 /// <summary>Shows the progress in one line of a terminal.</summary>
-/// <param name="errors">Standard error.</param>
-/// <param name="isTerminal">Whether it is a terminal. If not, nothing is written.</param>
+/// <param name="isTerminal">Whether standard error is a terminal. If not, nothing is written.</param>
 internal sealed class ProgressLine(TextWriter errors, bool isTerminal)
 {
     private const string EraseLine = "\r\x1b[2K";

@@ -3,10 +3,10 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulator.Reports;
 
-/// <summary>The command that repeats a run.</summary>
+/// <summary>The command that reproduces a simulation.</summary>
 internal static class ReplayCommand
 {
-    /// <summary>Returns the command. It works in the root folder of the repository.</summary>
+    /// <summary>Returns the command, for use in the root folder of the repository.</summary>
     public static string Of(SimulationOptions options) => string.Create(
         CultureInfo.InvariantCulture,
         $"dotnet run -c Release --project tools/RaftMQ.Simulator -- --seed {options.Seed} "

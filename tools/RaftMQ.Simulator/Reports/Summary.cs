@@ -7,45 +7,44 @@ namespace RaftMQ.Simulator.Reports;
 /// <summary>All results, for the table and the JSON file.</summary>
 internal sealed record Summary
 {
-    /// <summary>A description of the runs.</summary>
+    /// <summary>A description of the simulations.</summary>
     public required string Title { get; init; }
 
-    /// <summary>How many runs were planned.</summary>
+    /// <summary>The number of planned simulations.</summary>
     public required int Planned { get; init; }
 
-    /// <summary>The sums over all runs.</summary>
+    /// <summary>The sums over all simulations.</summary>
     public required Figures Figures { get; init; }
 
-    /// <summary>How many runs were made at the same time.</summary>
+    /// <summary>The number of simulations that ran in parallel.</summary>
     public required int Workers { get; init; }
 
-    /// <summary>The elapsed time.</summary>
     public required TimeSpan Elapsed { get; init; }
 
-    /// <summary>The time that the workers spent in runs, added up.</summary>
+    /// <summary>The total time that the workers spent in simulations.</summary>
     public required TimeSpan Busy { get; init; }
 
-    /// <summary>The memory in use after the first runs; null if it was not measured.</summary>
+    /// <summary>The memory in use after the first simulations; null if not measured.</summary>
     public Heap? FirstHeap { get; init; }
 
-    /// <summary>The memory in use at the end; null if it was not measured.</summary>
+    /// <summary>The memory in use at the end; null if not measured.</summary>
     public Heap? LastHeap { get; init; }
 
     /// <summary>Whether the user stopped the program.</summary>
     public required bool Interrupted { get; init; }
 
-    /// <summary>The runs that had not ended by then.</summary>
+    /// <summary>The simulations that had not ended when the program stopped.</summary>
     public IReadOnlyList<ActiveSimulation> Abandoned { get; init; } = [];
 
     /// <summary>Whether the minimums of the situations are checked.</summary>
     public bool ChecksCoverage { get; init; }
 
     /// <summary>
-    /// How many runs were compared with a second process; null if this was not asked for.
+    /// The number of simulations that were compared with a second process; null if no comparison was requested.
     /// </summary>
     public int? RepeatedSimulations { get; init; }
 
-    /// <summary>The runs with different results.</summary>
+    /// <summary>The simulations whose results differed in the second process.</summary>
     public IReadOnlyList<string> DifferentRuns { get; init; } = [];
 
     public double EventsPerSecondPerWorker => Busy > TimeSpan.Zero ? Figures.Events / Busy.TotalSeconds : 0;

@@ -3,10 +3,10 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulator.Runs;
 
-/// <summary>Makes one run. An unexpected exception counts as a failure of this run.</summary>
+/// <summary>Runs one simulation. An unexpected exception counts as a failure of this simulation.</summary>
 internal static class Attempt
 {
-    /// <summary>The name of the invariant that a run with an exception has broken.</summary>
+    /// <summary>The invariant name that is reported for an unexpected exception.</summary>
     public const string InternalError = "defect";
 
     public static SimulationResult Make(Func<SimulationOptions, SimulationResult> make, SimulationOptions options)

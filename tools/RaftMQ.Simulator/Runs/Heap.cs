@@ -1,10 +1,7 @@
 namespace RaftMQ.Simulator.Runs;
 
-/// <summary>
-/// The managed memory in use while no run is active. It must not grow with the number of runs.
-/// </summary>
-/// <param name="Runs">How many runs had ended.</param>
-/// <param name="Bytes">The memory in bytes.</param>
+/// <summary>The managed memory in use between simulations. The memory must not grow with the number of simulations.</summary>
+/// <param name="Runs">The number of simulations that had ended.</param>
 internal sealed record Heap(int Runs, long Bytes)
 {
     /// <summary>Collects the garbage and measures the rest.</summary>

@@ -6,20 +6,17 @@ using RaftMQ.Simulator.Reports;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// Repeats the first seeds in a second process. Both must have exactly the same results. This finds
-/// errors that two runs in one process do not show, for example random hash codes or state left by
-/// earlier runs.
+/// Repeats the first seeds in a second process. Both processes must have exactly the same results. This finds nondeterminism that
+/// a repetition in one process does not show, for example random hash codes or state left by earlier simulations.
 /// </summary>
 internal static class RepeatedSimulations
 {
-    /// <summary>Compares the results of this process with those of another one.</summary>
-    /// <param name="plan">The plan.</param>
+    /// <summary>Compares the results of this process with the results of a second process.</summary>
     /// <param name="totals">The results of this process.</param>
-    /// <param name="count">How many seeds to compare.</param>
-    /// <param name="digestsElsewhere">Starts this program with the given arguments and returns its
-    /// output.</param>
-    /// <param name="stop">Ends the other process.</param>
-    /// <returns>How many runs were compared, and which differed.</returns>
+    /// <param name="count">The number of seeds to compare.</param>
+    /// <param name="digestsElsewhere">Starts this program with the given arguments and returns its output.</param>
+    /// <param name="stop">Stops the second process.</param>
+    /// <returns>How many simulations were compared, and which differed.</returns>
     public static (int Compared, IReadOnlyList<string> Different) Compare(
         Plan plan, Totals totals, int count,
         Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere, CancellationToken stop)
@@ -52,6 +49,6 @@ internal static class RepeatedSimulations
         return (compared, different);
     }
 
-    /// <summary>The output of <c>--digests</c> for a run.</summary>
+    /// <summary>The output of <c>--digests</c> for one simulation.</summary>
     public static string Line(ulong seed, ulong digest) => string.Create(CultureInfo.InvariantCulture, $"{seed} {digest:x16}");
 }

@@ -3,21 +3,18 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulator.Runs;
 
-/// <summary>Makes the runs of a plan in several threads.</summary>
-/// <param name="make">Makes one run.</param>
-/// <param name="plan">The runs, in order.</param>
+/// <summary>Runs the simulations of a plan on several threads.</summary>
+/// <param name="make">Runs one simulation.</param>
 internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IReadOnlyList<SimulationOptions> plan)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// How long runs may continue after a request to stop. Then they are reported as unfinished.
-    /// </summary>
+    /// <summary>How long simulations may continue after a request to stop. Then they are reported as unfinished.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The memory is measured after a tenth of the runs, but at most after this number, so that it
-    /// is also measured if a long plan is stopped early.
+    /// The memory is first measured after a tenth of the simulations, but at the latest after this many. So there is a
+    /// measurement even if a long plan is stopped early.
     /// </summary>
     private const int MaxFirstRuns = 100;
 
@@ -26,40 +23,39 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     private int _nextPlace;
     private ActiveSimulation?[] _underWay = [];
 
-    /// <summary>How many runs are made at the same time.</summary>
+    /// <summary>The number of simulations that run in parallel.</summary>
     public int Workers { get; init; } = 1;
 
-    /// <summary>The time after which no run is started; null if there is no limit.</summary>
+    /// <summary>The time after which no simulation is started; null if there is no limit.</summary>
     public TimeSpan? Limit { get; init; }
 
-    /// <summary>Whether no run is started after a failure.</summary>
+    /// <summary>Whether no simulation is started after a failure.</summary>
     public bool StopAtFailure { get; init; }
 
-    /// <summary>The sums over the runs so far.</summary>
+    /// <summary>The sums over the simulations so far.</summary>
     public Totals Totals { get; } = new();
 
     public int Planned => plan.Count;
 
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(_began);
 
-    /// <summary>The time that the workers spent in runs, added up.</summary>
+    /// <summary>The total time that the workers spent in simulations.</summary>
     public TimeSpan Busy => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _busyTicks));
 
-    /// <summary>The runs that had not ended after a request to stop.</summary>
+    /// <summary>The simulations that had not ended after a request to stop.</summary>
     public IReadOnlyList<ActiveSimulation> Abandoned { get; private set; } = [];
 
-    /// <summary>The memory in use after the first runs; null if it was not measured.</summary>
+    /// <summary>The memory in use after the first simulations; null if not measured.</summary>
     public Heap? FirstHeap { get; private set; }
 
-    /// <summary>The memory in use at the end; null if a run had not ended.</summary>
+    /// <summary>The memory in use at the end; null if a simulation had not ended.</summary>
     public Heap? LastHeap { get; private set; }
 
-    /// <summary>Makes the runs.</summary>
-    /// <param name="stop">Starts no more runs, and soon stops waiting.</param>
-    /// <param name="progress">Called regularly.</param>
+    /// <param name="stop">After cancellation no simulation starts, and the method soon stops waiting for the others.</param>
+    /// <param name="progress">Called periodically.</param>
     public void Run(CancellationToken stop, Action<Runner> progress)
     {
-        // Not worth it if some workers would have nothing to do.
+        // Skip the first memory measurement if the first part of the plan is too small to keep all workers busy.
         int first = Math.Min(plan.Count / 10, MaxFirstRuns);
         first = first < Workers ? 0 : first;
         bool areMade = Make(0, first, stop, progress);
@@ -68,8 +64,8 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
         LastHeap = areMade ? Heap.After(Totals.Figures.Runs) : null;
     }
 
-    /// <summary>Makes a part of the plan.</summary>
-    /// <returns>False if some runs did not end.</returns>
+    /// <summary>Runs a part of the plan.</summary>
+    /// <returns>False if some simulations did not end.</returns>
     private bool Make(int first, int end, CancellationToken stop, Action<Runner> progress)
     {
         _nextPlace = first;
@@ -121,9 +117,8 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     }
 }
 
-/// <summary>A run that has not ended.</summary>
-/// <param name="Seed">Its seed.</param>
-/// <param name="Began">Its start, as a timestamp of the stopwatch.</param>
+/// <summary>A simulation that has not ended.</summary>
+/// <param name="Began">The start, as a timestamp of the stopwatch.</param>
 internal sealed record ActiveSimulation(ulong Seed, long Began)
 {
     public TimeSpan Elapsed => Stopwatch.GetElapsedTime(Began);

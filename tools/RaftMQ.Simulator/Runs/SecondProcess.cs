@@ -5,9 +5,8 @@ namespace RaftMQ.Simulator.Runs;
 /// <summary>Starts this program a second time.</summary>
 internal static class SecondProcess
 {
-    /// <summary>Returns the lines that it prints.</summary>
-    /// <param name="arguments">Its arguments.</param>
-    /// <param name="stop">Ends it.</param>
+    /// <summary>Returns the lines that the second process prints.</summary>
+    /// <param name="stop">Stops the second process.</param>
     public static IReadOnlyList<string> LinesOf(IReadOnlyList<string> arguments, CancellationToken stop)
     {
         string program = Environment.ProcessPath

@@ -4,15 +4,11 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// The user's request to stop the program. The first one prints the results so far, the second one
-/// ends the program at once.
+/// The user's request to stop. The first request prints the results so far, the second ends the program at once.
 /// </summary>
 internal sealed class StopRequest : IDisposable
 {
-    /// <summary>
-    /// Signals within this time count as one request: timeout(1) signals the process and then its
-    /// group.
-    /// </summary>
+    /// <summary>Signals within this time count as one request: timeout(1) signals the process and then its group.</summary>
     private static readonly TimeSpan OneRequest = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _source = new();
@@ -35,7 +31,7 @@ internal sealed class StopRequest : IDisposable
     }
 
     /// <summary>Asks the program to stop.</summary>
-    /// <returns>Whether it may print the results first.</returns>
+    /// <returns>Whether the program may print the results first.</returns>
     public bool Ask()
     {
         long before = Interlocked.CompareExchange(ref _askedAt, Stopwatch.GetTimestamp(), 0);

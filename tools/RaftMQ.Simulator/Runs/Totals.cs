@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// The sums over all runs so far. They do not depend on the number of workers, because runs end in
-/// any order. It can be used from any thread.
+/// The sums over all simulations so far. The sums do not depend on the order in which simulations end, and so not on the number
+/// of workers. Thread-safe.
 /// </summary>
 internal sealed class Totals
 {
@@ -19,10 +19,7 @@ internal sealed class Totals
     private readonly int[] _seedsThatReached = new int[Enum.GetValues<Situation>().Length];
     private Figures _sums = Figures.None;
 
-    /// <summary>Adds a run.</summary>
-    /// <param name="place">Its position in the plan.</param>
-    /// <param name="options">Its options.</param>
-    /// <param name="result">Its result.</param>
+    /// <param name="place">The position of the simulation in the plan.</param>
     public void Add(int place, SimulationOptions options, SimulationResult result)
     {
         lock (_gate)
@@ -73,7 +70,7 @@ internal sealed class Totals
         }
     }
 
-    /// <summary>The digest of a run, or null.</summary>
+    /// <summary>The digest of a simulation, or null.</summary>
     public ulong? DigestAt(int place)
     {
         lock (_gate)
@@ -91,16 +88,14 @@ internal sealed class Totals
     }
 }
 
-/// <summary>The sums over several runs.</summary>
-/// <param name="Runs">The number of runs.</param>
-/// <param name="Failed">How many of them failed.</param>
-/// <param name="Events">Their events.</param>
+/// <summary>The sums over several simulations.</summary>
+/// <param name="Runs">The number of simulations.</param>
 /// <param name="Operations">The client operations that were started.</param>
 /// <param name="Messages">The messages that were accounted for.</param>
-/// <param name="Checks">How many checks of invariants there were.</param>
+/// <param name="Checks">The number of invariant checks.</param>
 /// <param name="TraceHash">A hash of all traces.</param>
 /// <param name="Times">How often each <see cref="Situation"/> was reached.</param>
-/// <param name="SeedsThatReached">How many runs reached it.</param>
+/// <param name="SeedsThatReached">How many simulations reached each situation.</param>
 /// <param name="Failures">The first failures, in the order of the plan.</param>
 internal sealed record Figures(
     int Runs, int Failed, long Events, long Operations, long Messages, long Checks, ulong TraceHash, ImmutableArray<long> Times,
@@ -109,14 +104,14 @@ internal sealed record Figures(
 {
     public static readonly Figures None = new(0, 0, 0, 0, 0, 0, 0, [], [], []);
 
-    /// <summary>How many topics the linearizability search checked, too.</summary>
+    /// <summary>The number of topics that the linearizability search has also checked.</summary>
     public long CheckedByWgl { get; init; }
 
-    /// <summary>How many topics were too large for it.</summary>
+    /// <summary>The number of topics that were too large for the linearizability search.</summary>
     public long SkippedByWgl { get; init; }
 
     public double OperationsPerThousand => Events == 0 ? 0 : 1_000.0 * Operations / Events;
 
-    /// <summary>The share of the runs that reached a situation.</summary>
+    /// <summary>The share of the simulations that reached a situation.</summary>
     public double ShareOf(Situation situation) => Runs == 0 ? 0 : (double)SeedsThatReached[(int)situation] / Runs;
 }

@@ -4,23 +4,21 @@ using RaftMQ.Simulator.Runs;
 namespace RaftMQ.Simulator.Shrinking;
 
 /// <summary>
-/// Looks for a smaller run that breaks the same invariant: it halves the number of events, leaves
-/// out kinds of faults one by one, and halves the events again. The result is not always the
-/// smallest one, but it does fail.
+/// Searches for a smaller simulation that breaks the same invariant. The search halves the number of events, removes kinds of
+/// faults one by one, and halves the events again. The result always fails, but may not be the smallest.
 /// </summary>
-/// <param name="make">Makes one run.</param>
-/// <param name="invariant">The invariant that must be broken.</param>
-/// <param name="progress">The output for each success.</param>
+/// <param name="make">Runs one simulation.</param>
+/// <param name="progress">The output for each smaller simulation that is found.</param>
 /// <param name="stop">Ends the search. The result so far is used.</param>
 internal sealed class Shrink(
     Func<SimulationOptions, SimulationResult> make, string invariant, TextWriter progress, CancellationToken stop)
 {
     public int Attempts { get; private set; }
 
-    /// <summary>Returns the smallest failing run that was found, and its result.</summary>
+    /// <summary>Returns the smallest failing simulation that was found, and its result.</summary>
     public (SimulationOptions Options, SimulationResult Result) From(SimulationOptions options, SimulationResult result)
     {
-        // With the same horizon, a shorter run is the beginning of the longer one.
+        // With the same horizon, a shorter simulation is a prefix of the longer simulation.
         (SimulationOptions Options, SimulationResult Result) smallest =
             (options with { Horizon = options.Horizon ?? options.Events }, result);
         smallest = WithFewerEvents(smallest);
