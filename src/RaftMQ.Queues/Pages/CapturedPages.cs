@@ -1,9 +1,7 @@
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>The items of a collection at one moment.</summary>
-/// <param name="Root">The root at that moment.</param>
-/// <param name="Count">How many items there are.</param>
-/// <param name="Hash">The sum of their hashes.</param>
+/// <param name="Hash">The sum of the hashes of the items.</param>
 internal readonly record struct CapturedPages<TKey, TValue>(Page<TKey, TValue>? Root, long Count, ulong Hash)
 {
     /// <summary>The items in order.</summary>

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// A node of the tree. A leaf has values. A branch has children, and a key for each: all keys of a
-/// child are at or after its key and before the next one. The first key of a branch is not used.
+/// A node of the B+tree. A leaf has values. A branch has children and a separator key for each child: all keys in a child are at
+/// least its separator, and below the next separator. The first separator of a branch is not used.
 /// </summary>
 internal sealed class Page<TKey, TValue>
 {
@@ -25,9 +25,7 @@ internal sealed class Page<TKey, TValue>
 
     public int Count { get; set; }
 
-    /// <summary>
-    /// The version at which it was made or copied; see <see cref="CaptureVersions"/>.
-    /// </summary>
+    /// <summary>The version at which the page was created or copied; see <see cref="CaptureVersions"/>.</summary>
     public ulong Version { get; set; }
 
     public bool IsFull => Count == Keys.Length;
@@ -67,9 +65,7 @@ internal sealed class Page<TKey, TValue>
         }
     }
 
-    /// <summary>
-    /// Adds copies of the items of another page of the same kind, from an index on.
-    /// </summary>
+    /// <summary>Appends the items of another page of the same kind, starting at index <paramref name="from"/>.</summary>
     public void Append(Page<TKey, TValue> source, int from)
     {
         int count = source.Count - from;
@@ -101,7 +97,7 @@ internal sealed class Page<TKey, TValue>
         Count = count;
     }
 
-    /// <summary>Exchanges the items with another leaf.</summary>
+    /// <summary>Swaps the items with another leaf.</summary>
     public void Swap(Page<TKey, TValue> other)
     {
         (Keys, other.Keys) = (other.Keys, Keys);

@@ -3,11 +3,11 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// Makes pages, and keeps those that are no longer used. In steady traffic the garbage collector
-/// then has nothing to do. Leaves have room for 4, 16 or 64 items, so small queues stay small.
+/// Allocates pages and pools unused pages, so that steady traffic causes no garbage collection. Leaves have room for 4, 16 or 64
+/// items, so small queues stay small.
 /// </summary>
 /// <param name="versions">Tells which leaves a capture can see.</param>
-/// <param name="maxFreeItems">The most items that unused leaves have room for.</param>
+/// <param name="maxFreeItems">The most item slots in all pooled leaves.</param>
 internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxFreeItems)
 {
     private const int SmallestLeaf = 4;
@@ -17,18 +17,14 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     private readonly Stack<Page<TKey, TValue>>[] _free = [new(), new(), new()];
     private readonly Stack<Page<TKey, TValue>> _freeBranches = new();
 
-    /// <summary>
-    /// Leaves that a capture can see. They are used again when no capture is open.
-    /// </summary>
+    /// <summary>Freed leaves that a capture can see. The leaves are reused when no capture is open.</summary>
     private readonly Stack<Page<TKey, TValue>> _captured = new();
     private int _freeItems;
 
-    /// <summary>
-    /// How many items all its collections have together; only those with hashes are counted.
-    /// </summary>
+    /// <summary>The number of items in all collections of this store. Only collections with a hash are counted.</summary>
     public long Items { get; private set; }
 
-    /// <summary>The bytes of the log that these items refer to.</summary>
+    /// <summary>The bytes of the log that the <see cref="Items"/> refer to.</summary>
     public long LogBytes { get; private set; }
 
     /// <summary>Counts items that were added, or removed if the numbers are negative.</summary>
@@ -41,7 +37,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     /// <summary>Whether a capture can see this page, so that it must not change.</summary>
     public bool IsShared(Page<TKey, TValue> page) => page.Version < versions.SharedBelow;
 
-    /// <summary>An empty leaf with room for this many items, at most 64.</summary>
+    /// <summary>An empty leaf with room for <paramref name="items"/> items, at most 64.</summary>
     public Page<TKey, TValue> Leaf(int items)
     {
         (int size, int capacity) = (0, SmallestLeaf);
@@ -65,7 +61,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     public Page<TKey, TValue> Branch() =>
         Register(_freeBranches.TryPop(out Page<TKey, TValue>? branch) ? branch : new Page<TKey, TValue>());
 
-    /// <summary>Takes a page that its collection no longer uses.</summary>
+    /// <summary>Returns a page to the pool.</summary>
     public void Free(Page<TKey, TValue> page)
     {
         if (page.Children is not null)
@@ -74,7 +70,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
             return;
         }
 
-        // A captured leaf cannot be emptied, so it would keep the objects that its items refer to.
+        // A captured leaf cannot be cleared, so pooling it would keep alive the objects that its items refer to.
         bool keepsObjects = IsShared(page) && RuntimeHelpers.IsReferenceOrContainsReferences<TValue>();
         if (keepsObjects || _freeItems + page.Keys.Length > maxFreeItems)
         {
@@ -110,7 +106,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
 
     private void ReuseCaptured()
     {
-        // One at a time: nothing here may take long.
+        // One leaf per call, so that the time of a call stays bounded.
         if (!versions.IsOpen && _captured.TryPop(out Page<TKey, TValue>? leaf))
         {
             _free[SizeOf(leaf)].Push(leaf);

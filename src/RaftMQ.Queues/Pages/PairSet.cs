@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// A sorted set of pairs of numbers. The engine's indexes are such sets: they are derived from the
-/// state, so they have no hash and are not in snapshots.
+/// A sorted set of pairs of numbers, used for the engine's indexes. Indexes are derived from the state, so they have no hash and
+/// are not in snapshots.
 /// </summary>
 internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 {
@@ -25,12 +25,12 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 
     public bool TryGetFirst(out Pair pair) => _pairs.TryGetFirst(out pair, out _);
 
-    /// <summary>Finds the first pair at or after this one.</summary>
+    /// <summary>Finds the first pair at or after the given pair.</summary>
     public bool TryGetFrom(ulong first, ulong second, out Pair pair) =>
         _pairs.TryGetFrom(new Pair(first, second), out pair, out _);
 
     /// <summary>
-    /// Finds the first pair that begins with <paramref name="first"/>, at or after
+    /// Finds the first pair that begins with <paramref name="first"/> and whose second number is at least
     /// <paramref name="second"/>.
     /// </summary>
     public bool TryGetWithin(ulong first, ulong second, out Pair pair) =>

@@ -4,7 +4,7 @@ internal sealed partial class SortedPages<TKey, TValue>
 {
     private const int MergeAt = 48;
 
-    /// <summary>The only leaf of a collection is replaced by a smaller one when it has this many slots for each item.</summary>
+    /// <summary>The only leaf of a collection is replaced by a smaller leaf when it has this many slots for each item.</summary>
     private const int ShrinkFactor = 8;
 
     /// <summary>Adds an item with a new key.</summary>
@@ -41,7 +41,7 @@ internal sealed partial class SortedPages<TKey, TValue>
     }
 
     /// <summary>Removes an existing item.</summary>
-    /// <returns>Its value.</returns>
+    /// <returns>The value of the removed item.</returns>
     public TValue Remove(TKey key)
     {
         Invariant.Require(_root is not null, "only an existing item is removed");
@@ -68,8 +68,8 @@ internal sealed partial class SortedPages<TKey, TValue>
         return value;
     }
 
-    /// <summary>Inserts into a page that may change.</summary>
-    /// <returns>The page that now follows it, if it was full.</returns>
+    /// <summary>Inserts into a writable page.</summary>
+    /// <returns>The new right sibling if the page was split; otherwise null.</returns>
     private Page<TKey, TValue>? Insert(ref Page<TKey, TValue> page, TKey key, in TValue value)
     {
         if (page.Children is { } children)
@@ -96,13 +96,12 @@ internal sealed partial class SortedPages<TKey, TValue>
     }
 
     /// <summary>
-    /// Makes room in a full leaf. An item at either end gets a leaf of its own, so that queues have
-    /// full leaves. Otherwise the leaf is split in half.
+    /// Makes room in a full leaf. An item at either end gets a leaf of its own, so that queues have full leaves. Otherwise the
+    /// leaf is split in half.
     /// </summary>
-    /// <param name="leaf">The leaf.</param>
-    /// <param name="place">Where the item goes; afterwards ~place if it goes into the new
+    /// <param name="place">The index for the item. On return, the bitwise complement of the index if the item goes into the new
     /// leaf.</param>
-    /// <returns>The leaf that now follows it.</returns>
+    /// <returns>The new right sibling.</returns>
     private Page<TKey, TValue> SplitLeaf(Page<TKey, TValue> leaf, ref int place)
     {
         Page<TKey, TValue> next = store.Leaf(Page<TKey, TValue>.MaxItems);
@@ -125,8 +124,8 @@ internal sealed partial class SortedPages<TKey, TValue>
         return next;
     }
 
-    /// <summary>Adds a child to a branch that may change.</summary>
-    /// <returns>The branch that now follows it, if it was full.</returns>
+    /// <summary>Adds a child to a writable branch.</summary>
+    /// <returns>The new right sibling if the branch was split; otherwise null.</returns>
     private Page<TKey, TValue>? InsertChild(Page<TKey, TValue> branch, int place, Page<TKey, TValue> child)
     {
         Page<TKey, TValue>? next = null;
@@ -196,7 +195,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         target.Append(source, 0);
         if (target.Children is not null)
         {
-            // The first key of a branch is not kept up to date; its parent has the right one.
+            // The first key of a branch is not kept up to date; the parent has the right key.
             target.Keys[first] = branch.Keys[left + 1];
         }
 
@@ -219,7 +218,7 @@ internal sealed partial class SortedPages<TKey, TValue>
 
     private Page<TKey, TValue> Writable(Page<TKey, TValue> page) => store.IsShared(page) ? Copy(page, page.Count) : page;
 
-    /// <summary>Replaces a page by a copy with room for this many items.</summary>
+    /// <summary>Replaces a page by a copy with room for <paramref name="items"/> items.</summary>
     private Page<TKey, TValue> Copy(Page<TKey, TValue> page, int items)
     {
         Page<TKey, TValue> copy = page.Children is not null ? store.Branch() : store.Leaf(items);

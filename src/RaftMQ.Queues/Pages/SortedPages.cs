@@ -4,20 +4,17 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// A sorted collection for millions of small items: a B+tree. Capturing it takes no time, because
-/// pages are copied before they change while a capture can see them. It keeps the sum of the hashes
-/// of its items, so no change can be missing in the hash of the state.
+/// A sorted collection for millions of small items: a copy-on-write B+tree. A capture takes constant time, because a page that a
+/// capture can see is copied before it changes. The collection keeps the sum of the hashes of its items, so the hash of the state
+/// cannot miss a change.
 /// </summary>
-/// <param name="store">Makes its pages.</param>
-/// <param name="identity">Tells the hashes of this collection from those of others; 0 for a
-/// collection without a hash.</param>
+/// <param name="identity">The hash seed of this collection; 0 for a collection without a hash.</param>
 internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long identity)
     where TKey : unmanaged, IComparable<TKey>
     where TValue : struct, IPageValue
 {
     private Page<TKey, TValue>? _root;
 
-    /// <summary>How many items there are.</summary>
     public long Count { get; private set; }
 
     /// <summary>The bytes of the log that the items refer to.</summary>
@@ -76,7 +73,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
             return Read(page, place, out key, out value);
         }
 
-        // All keys of this leaf are lower: the item is the first one of the next leaf.
+        // All keys of this leaf are lower, so the result is the first item of the next leaf.
         while (next.Children is { } children)
         {
             next = children[0];
@@ -86,12 +83,11 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     }
 
     /// <summary>
-    /// The items as they are now, to be read while this collection changes; see
-    /// <see cref="CaptureVersions.Begin"/>.
+    /// A view of the current items that can be read while the collection changes; see <see cref="CaptureVersions.Begin"/>.
     /// </summary>
     public CapturedPages<TKey, TValue> Capture() => new(_root, Count, Hash);
 
-    /// <summary>The hash of the items recalculated, to check <see cref="Hash"/>.</summary>
+    /// <summary>Recalculates the hash of the items, to check <see cref="Hash"/>.</summary>
     public ulong ComputeHash()
     {
         ulong sum = 0;
@@ -115,7 +111,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return true;
     }
 
-    /// <summary>The last child whose key is not higher; the first one if all are.</summary>
+    /// <summary>The index of the last child whose key is at most <paramref name="key"/>; 0 if there is no such child.</summary>
     private static int ChildFor(Page<TKey, TValue> branch, TKey key)
     {
         (int low, int high) = (1, branch.Count);
@@ -135,10 +131,10 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return low - 1;
     }
 
-    /// <summary>The first item whose key is not lower, or the number of items.</summary>
+    /// <summary>The index of the first item whose key is at least <paramref name="key"/>, or else the number of items.</summary>
     private static int PlaceFor(Page<TKey, TValue> leaf, TKey key)
     {
-        // Queues work at the ends of a leaf.
+        // Fast path: queues mostly access the ends of a leaf.
         if (leaf.Count == 0 || leaf.Keys[0].CompareTo(key) >= 0)
         {
             return 0;
@@ -185,9 +181,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), identity);
     }
 
-    /// <summary>
-    /// Types with hashes have no unused bytes between their fields, and no references.
-    /// </summary>
+    /// <summary>An item is hashed as raw bytes, so hashed types must have no padding and no references.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Item
     {

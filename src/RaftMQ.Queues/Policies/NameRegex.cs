@@ -3,13 +3,13 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The regular expression of a policy, as a finite automaton (Thompson 1968). Like RabbitMQ's, it matches bytes, anywhere in the
-/// name. A match visits each state at most once for each byte, keeps no cache, and counts its visits. So its cost is bounded, and
-/// the same on every node (docs/decisions/0035).
+/// The regular expression of a policy, as a finite automaton (Thompson 1968). As in RabbitMQ, the expression matches bytes,
+/// anywhere in the name. A match visits each state at most once for each byte, keeps no cache, and counts its visits. So the cost
+/// is bounded, and the same on every node (docs/decisions/0035).
 /// </summary>
 internal sealed class NameRegex
 {
-    /// <summary>The most states. A byte or a class of the pattern is one; <c>{n}</c> repeats them.</summary>
+    /// <summary>The most states. Each byte or class in the pattern is one state; <c>{n}</c> repeats states.</summary>
     public const int MaxStates = 2_048;
 
     /// <summary>The memory of a state.</summary>
@@ -19,7 +19,7 @@ internal sealed class NameRegex
 
     private readonly RegexState[] _states;
 
-    /// <summary>The lookarounds, inner ones first, and at last the whole pattern.</summary>
+    /// <summary>The lookarounds, innermost first, and finally the whole pattern.</summary>
     private readonly (int Entry, bool IsForward)[] _programs;
 
     /// <summary>Whether a match can only begin at the start of the name.</summary>
@@ -53,8 +53,8 @@ internal sealed class NameRegex
     }
 
     /// <summary>
-    /// Starts a program at every position, and returns the positions at which it ends. A lookahead is compiled and run backwards,
-    /// so it ends where it holds. The whole pattern stops as soon as its result is known.
+    /// Starts a program at every position, and returns the positions at which the program accepts. A lookahead is compiled and
+    /// run backwards, so it accepts at the positions where it holds. The whole pattern stops as soon as its result is known.
     /// </summary>
     private Bits Run(int program, ReadOnlySpan<byte> name, Span<Bits> ends, Span<int> scratch, ref int visits)
     {
@@ -199,9 +199,7 @@ internal struct Bits
         }
     }
 
-    /// <summary>
-    /// The numbers of both sets, or with <paramref name="inverts"/> those of this set and all that the other lacks.
-    /// </summary>
+    /// <summary>The union with <paramref name="other"/>, or with its complement if <paramref name="inverts"/> is set.</summary>
     public readonly Bits Union(Bits other, bool inverts = false)
     {
         for (int i = 0; i < 4; i++)

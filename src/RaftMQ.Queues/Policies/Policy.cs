@@ -8,13 +8,17 @@ namespace RaftMQ.Queues;
 /// <summary>Where a policy comes from. The numbers are part of the log format.</summary>
 public enum PolicyKind : byte
 {
-    /// <summary>From <c>/v1</c>. Its pattern has <c>*</c> for any bytes, and its settings only replace defaults.</summary>
+    /// <summary>From <c>/v1</c>. In the pattern, <c>*</c> matches any bytes. The settings only replace defaults.</summary>
     Native = 0,
 
-    /// <summary>From the management API. It has a regular expression, and merges with arguments as in RabbitMQ.</summary>
+    /// <summary>
+    /// From the management API. The pattern is a regular expression. Values merge with arguments as in RabbitMQ.
+    /// </summary>
     RabbitMq = 1,
 
-    /// <summary>An operator policy of the management API. It holds beside the policy of a queue, and has its own names.</summary>
+    /// <summary>
+    /// An operator policy of the management API. Applies in addition to a queue's policy, and has its own namespace.
+    /// </summary>
     Operator = 2,
 }
 
@@ -33,7 +37,7 @@ public enum PolicyScope : byte
     /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
     ClassicQueues = 3,
 
-    /// <summary>Quorum queues, and native queues, which the management API shows as such.</summary>
+    /// <summary>Quorum queues, and native queues, which the management API shows as quorum queues.</summary>
     QuorumQueues = 4,
 
     /// <summary>Nothing, because RaftMQ has no streams.</summary>
@@ -41,14 +45,14 @@ public enum PolicyScope : byte
 }
 
 /// <summary>
-/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the one with the highest priority
-/// holds, and among equal ones the first by name. The constructor makes a policy of <see cref="PolicyKind.Native"/>.
+/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the highest priority wins, and
+/// among equal priorities the first name. The constructor makes a policy of <see cref="PolicyKind.Native"/>.
 /// </summary>
-/// <param name="VirtualHost">The id of its virtual host.</param>
-/// <param name="Name">Unique among the policies, or among the operator policies, of its virtual host.</param>
-/// <param name="Pattern">As it was written; see <see cref="PolicyKind"/>.</param>
-/// <param name="Priority">The highest one wins.</param>
-/// <param name="Settings">The values that it sets.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Name">Unique among the policies, or among the operator policies, of the virtual host.</param>
+/// <param name="Pattern">The pattern as it was written; see <see cref="PolicyKind"/>.</param>
+/// <param name="Priority">The highest priority wins.</param>
+/// <param name="Settings">The values that the policy sets.</param>
 public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, long Priority, SettingChanges Settings)
 {
     /// <summary>The highest priority that <c>/v1</c> accepts.</summary>
@@ -63,31 +67,31 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>Decides what the pattern means, and how the values merge.</summary>
     public PolicyKind Kind { get; private init; }
 
-    /// <summary>What the policy was written for.</summary>
+    /// <summary>The kinds of queues and exchanges that the policy was written for.</summary>
     public PolicyScope Scope { get; private init; }
 
-    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the keys of RabbitMQ that say the same.</summary>
+    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the equivalent keys of RabbitMQ.</summary>
     public FieldTable Definition => Kind != PolicyKind.Native ? Written : FieldTable.Of(
         RabbitKey.Write(Settings.ForRabbitMq(), QueueType.Native)
             .Where(pair => (pair.Key.Use & (KeyUse.PolicyKey | KeyUse.Extension)) == KeyUse.PolicyKey)
             .Select(pair => KeyValuePair.Create(pair.Key.Name, (object?)pair.Value)));
 
-    /// <summary>The scope, less the types of queues that do not support one of the keys.</summary>
+    /// <summary>The scope, without the queue types that lack support for one of the keys.</summary>
     public Targets Targets { get; private init; } = Targets.Queues;
 
-    /// <summary>The alternate exchange of exchanges that have none of their own.</summary>
+    /// <summary>The alternate exchange for exchanges that do not name their own.</summary>
     public Utf8Text? Alternate { get; private init; }
 
-    /// <summary>Whether it is of <see cref="PolicyKind.Operator"/>.</summary>
+    /// <summary>Whether the kind is <see cref="PolicyKind.Operator"/>.</summary>
     public bool IsOperator => Kind == PolicyKind.Operator;
 
-    /// <summary>It also holds for a queue whose dead-letter exchange is an argument.</summary>
+    /// <summary>This routing key also applies to a queue whose dead-letter exchange comes from an argument.</summary>
     internal Utf8Text? DeadLetterRoutingKey { get; private init; }
 
     /// <summary>The bytes of the pattern and the definition.</summary>
     internal int TextBytes => Pattern.Bytes.Length + Written.Encoded.Length;
 
-    /// <summary>Its <see cref="Footprint"/>, with the compiled pattern.</summary>
+    /// <summary>The <see cref="Footprint"/> of the policy, including the compiled pattern.</summary>
     internal int MemoryBytes => Footprint.Policy + (Regex is null ? 0 : TextBytes + (Regex.States * NameRegex.StateBytes));
 
     /// <summary>The most steps of <see cref="Work"/> that <see cref="Matches"/> takes.</summary>
@@ -102,9 +106,9 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
 
     /// <summary>Makes a policy of the management API, and checks it as RabbitMQ does.</summary>
     /// <param name="head">The virtual host, the name, the regular expression and the priority.</param>
-    /// <param name="isOperator">Whether it is an operator policy.</param>
     /// <param name="scope">RabbitMQ's <c>apply-to</c>.</param>
-    /// <param name="definition">As written. The caller decides whether it allows <see cref="KeyUse.Removed"/> keys.</param>
+    /// <param name="definition">The keys as written. The caller decides whether to allow <see cref="KeyUse.Removed"/>
+    /// keys.</param>
     /// <param name="error">What is wrong and what is allowed, if the result is null.</param>
     public static Policy? Create(Policy head, bool isOperator, PolicyScope scope, FieldTable definition, out string? error)
     {
@@ -124,7 +128,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             return null;
         }
 
-        // As in RabbitMQ, one key that a type does not support keeps the whole policy away from its queues.
+        // As in RabbitMQ, a policy does not apply to a queue type that lacks support for one of its keys.
         Targets targets = SettingTable.Keys.Select(each => each.Key).Where(key => fields.ContainsKey(key.Name)).Aggregate(
             TargetsOf(scope),
             (left, key) => left & (key.PolicyTypes | Targets.Exchanges | (key.Types == Targets.None ? 0 : Targets.Native)));
@@ -143,7 +147,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         Field? Find(RabbitKey key) => fields.TryGetValue(key.Name, out Field field) ? field : null;
     }
 
-    /// <summary>What a scope names, whatever the keys.</summary>
+    /// <summary>The targets of a scope, before unsupported keys exclude any queue type.</summary>
     public static Targets TargetsOf(PolicyScope scope) => scope switch
     {
         PolicyScope.All => Targets.Queues | Targets.Exchanges,
@@ -154,10 +158,10 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         _ => Targets.None,
     };
 
-    /// <summary>Whether it applies to a queue or an exchange of its virtual host.</summary>
+    /// <summary>Whether the policy applies to a queue or an exchange of its virtual host.</summary>
     /// <param name="target">The type of the queue, or exchanges.</param>
     /// <param name="name">At most 255 bytes.</param>
-    /// <param name="steps">Gets the steps of <see cref="Work"/> added.</param>
+    /// <param name="steps">Increased by the steps of <see cref="Work"/> that the match takes.</param>
     internal bool Matches(Targets target, ReadOnlySpan<byte> name, ref long steps)
     {
         steps += Regex is null ? MaxWorkToMatch : Targets.HasFlag(target) ? 0 : 1;
@@ -226,7 +230,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             return first < 0 && name.SequenceEqual(pattern);
         }
 
-        // The earliest place of each part between two stars leaves the most room for the next parts, so nothing is retried.
+        // Match each part between two stars as early as possible. That leaves the most room, so no backtracking is needed.
         name = name[first..^(pattern.Length - last - 1)];
         ReadOnlySpan<byte> middle = pattern[first..last];
         foreach (Range range in middle.Split((byte)'*'))

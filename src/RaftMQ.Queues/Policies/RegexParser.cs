@@ -4,8 +4,8 @@ using System.Text;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Compiles the syntax of PCRE, which RabbitMQ uses, to a <see cref="NameRegex"/>. It refuses what no finite automaton can do,
-/// such as backreferences, and what it does not know.
+/// Compiles the syntax of PCRE, which RabbitMQ uses, to a <see cref="NameRegex"/>. The parser refuses unknown syntax, and
+/// features that no finite automaton can match, such as backreferences.
 /// </summary>
 internal sealed class RegexParser
 {
@@ -26,7 +26,7 @@ internal sealed class RegexParser
     private RegexParser(Utf8Text pattern) => _pattern = Encoding.Latin1.GetString(pattern.Bytes.Span);
 
     /// <summary>
-    /// Adds the states of a part of the pattern before the state <paramref name="next"/>, and returns the first.
+    /// Adds the states of a part of the pattern before the state <paramref name="next"/>, and returns the first added state.
     /// </summary>
     private delegate int Part(int next);
 
@@ -81,12 +81,12 @@ internal sealed class RegexParser
     {
         (int Min, int Max)? counts = Take("*") ? (0, NoEnd) : Take("+") ? (1, NoEnd) : Take("?") ? (0, 1) : Counts();
 
-        // A lazy quantifier matches the same names.
+        // A lazy quantifier matches the same names as a greedy quantifier.
         Require(counts is null || Take("?") || !Take("+"), "possessive quantifiers are not supported");
         return counts;
     }
 
-    /// <summary>Reads <c>{n}</c>, <c>{n,}</c> or <c>{n,m}</c>. Any other brace stands for itself.</summary>
+    /// <summary>Reads <c>{n}</c>, <c>{n,}</c> or <c>{n,m}</c>. Any other brace is a literal.</summary>
     private (int Min, int Max)? Counts()
     {
         int length = Rest is ['{', >= '0' and <= '9', ..] ? Rest[1..].IndexOfAnyExcept("0123456789,") : -1;
@@ -203,7 +203,7 @@ internal sealed class RegexParser
     }
 
     /// <summary>Reads a byte or an escape.</summary>
-    /// <param name="single">The byte; −1 if the escape stands for several.</param>
+    /// <param name="single">The byte; −1 if the escape stands for several bytes.</param>
     private Bits Item(out int single)
     {
         bool isEscape = Take(@"\");

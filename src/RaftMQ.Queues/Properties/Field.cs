@@ -5,17 +5,16 @@ namespace RaftMQ.Queues.Properties;
 
 /// <summary>One field of a <see cref="FieldTable"/>.</summary>
 /// <param name="Name">The name in UTF-8, at most 255 bytes.</param>
-/// <param name="Type">The letter of its type; see <see cref="FieldTable"/>.</param>
-/// <param name="Value">The value as AMQP encodes it; for texts, bytes, lists and tables without
-/// their length.</param>
+/// <param name="Type">The letter that AMQP uses for the type; see <see cref="FieldTable"/>.</param>
+/// <param name="Value">The value in AMQP's encoding. Texts, bytes, lists and tables have no length prefix.</param>
 public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>Deeper lists count as null, because they could overflow the stack.</summary>
+    /// <summary>Lists that are nested deeper are read as null, because they could overflow the stack.</summary>
     private const int MaxLevels = 32;
 
     /// <summary>
-    /// The value as a bool, long, double, string, byte[], <see cref="FieldTable"/>, list of such
-    /// objects, or null. Decimal numbers become a double, timestamps the seconds since 1970.
+    /// The value as a bool, long, double, string, byte[], <see cref="FieldTable"/>, list of such objects, or null. A decimal
+    /// number becomes a double, and a timestamp becomes the seconds since 1970.
     /// </summary>
     public object? ToObject() => Read(MaxLevels);
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace RaftMQ.Queues.Properties;
 
-/// <summary>Reads AMQP's fields one after the other. It trusts no length.</summary>
+/// <summary>Reads AMQP's fields one after the other. Every length is checked against the remaining bytes.</summary>
 internal struct FieldReader(ReadOnlyMemory<byte> encoded)
 {
     private const int LengthBytes = 4;
@@ -15,7 +15,7 @@ internal struct FieldReader(ReadOnlyMemory<byte> encoded)
     public readonly ReadOnlyMemory<byte> Rest => _rest;
 
     /// <summary>Reads the next name, type and value.</summary>
-    /// <returns>False at the end, and if the rest is not valid.</returns>
+    /// <returns>False at the end, or if the next field is invalid.</returns>
     public bool TryRead(out Field field)
     {
         field = default;
@@ -51,14 +51,14 @@ internal struct FieldReader(ReadOnlyMemory<byte> encoded)
         };
     }
 
-    /// <summary>Reads up to 255 bytes after their length.</summary>
+    /// <summary>Reads up to 255 bytes with a 1-byte length prefix.</summary>
     public bool TryReadShortText(out ReadOnlyMemory<byte> text)
     {
         text = default;
         return TryTake(1, out ReadOnlyMemory<byte> length) && TryTake(length.Span[0], out text);
     }
 
-    /// <summary>Reads bytes after their length of 4 bytes.</summary>
+    /// <summary>Reads bytes with a 4-byte length prefix.</summary>
     public bool TryReadLongText(out ReadOnlyMemory<byte> text)
     {
         text = default;

@@ -1,14 +1,13 @@
 namespace RaftMQ.Queues.Properties;
 
 /// <summary>
-/// Named values in AMQP's encoding (AMQP 0-9-1, section 4.2.5.5), with the types that RabbitMQ
-/// uses: t bool; b, B, s, u, I, i, l, L whole numbers of 8 to 64 bits; f, d floating-point numbers;
-/// D decimal; S text; x bytes; T timestamp; A list; F table; V nothing.
+/// Named values in AMQP's encoding (AMQP 0-9-1, section 4.2.5.5), with the types that RabbitMQ uses: t bool; b, B, s, u, I, i, l,
+/// L integers of 8 to 64 bits; f, d floating-point numbers; D decimal; S text; x bytes; T timestamp; A list; F table; V void.
 /// </summary>
-/// <param name="encoded">The fields, without their length.</param>
+/// <param name="encoded">The encoded fields, without the table's length prefix.</param>
 public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<FieldTable>
 {
-    /// <summary>The fields, without their length.</summary>
+    /// <summary>The encoded fields, without the table's length prefix.</summary>
     public ReadOnlyMemory<byte> Encoded => encoded;
 
     /// <summary>Whether there is no field.</summary>
@@ -30,11 +29,9 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
         }
     }
 
-    /// <summary>A table with these fields, in their order.</summary>
-    /// <param name="fields">Names of at most 255 bytes, and values as <see cref="Field.ToObject"/>
-    /// returns them.</param>
-    /// <exception cref="ArgumentException">A name is too long, or a value has another
-    /// type.</exception>
+    /// <summary>Creates a table with the given fields, in their order.</summary>
+    /// <param name="fields">Names of at most 255 bytes, and values as <see cref="Field.ToObject"/> returns them.</param>
+    /// <exception cref="ArgumentException">A name is too long, or a value has an unsupported type.</exception>
     public static FieldTable Of(IEnumerable<KeyValuePair<string, object?>> fields)
     {
         var writer = new FieldWriter();
@@ -47,7 +44,7 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
         return new FieldTable(writer.Written);
     }
 
-    /// <summary>A table with fields of other tables. They keep their bytes.</summary>
+    /// <summary>Creates a table from fields of other tables. The fields are copied byte for byte.</summary>
     public static FieldTable Join(IEnumerable<Field> fields)
     {
         var writer = new FieldWriter();
@@ -65,10 +62,10 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is FieldTable other && Equals(other);
 
-    /// <summary>The same in every process.</summary>
+    /// <summary>A hash code that is the same in every process.</summary>
     public override int GetHashCode() => new Utf8Text(encoded).GetHashCode();
 
-    /// <summary>Reads the fields in order, up to the first one that is not valid.</summary>
+    /// <summary>Reads the fields in order, up to the first invalid field.</summary>
     public Enumerator GetEnumerator() => new(encoded);
 
     /// <summary>Reads the fields in order.</summary>

@@ -57,8 +57,8 @@ internal sealed class FieldWriter
     }
 
     /// <summary>Writes a type and a value.</summary>
-    /// <exception cref="ArgumentException">The value has another type than
-    /// <see cref="Field.ToObject"/> returns, and is no <see cref="Timestamp"/>.</exception>
+    /// <exception cref="ArgumentException">The value is neither of a type that <see cref="Field.ToObject"/> returns nor a
+    /// <see cref="Timestamp"/>.</exception>
     public void Value(object? value)
     {
         switch (value)

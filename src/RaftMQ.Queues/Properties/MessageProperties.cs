@@ -4,12 +4,12 @@ using System.Text;
 namespace RaftMQ.Queues.Properties;
 
 /// <summary>
-/// The properties of a message, as the log has them for all protocols: those of AMQP's class basic
-/// (AMQP 0-9-1, section 4.2.6.1). Null means that a property is not set.
+/// The properties of a message. For all protocols, the log stores the properties of AMQP's class basic (AMQP 0-9-1, section
+/// 4.2.6.1). Null means that a property is not set.
 /// </summary>
 public sealed record MessageProperties
 {
-    // Each property has a bit that says whether it is there. They are written in this order.
+    // Each property has a presence bit. The properties are written in this order.
     private const int ContentTypeBit = 15;
     private const int ContentEncodingBit = 14;
     private const int HeadersBit = 13;
@@ -25,7 +25,7 @@ public sealed record MessageProperties
     private const int AppIdBit = 3;
     private const int ClusterIdBit = 2;
 
-    /// <summary>A text after its length, instead of a fixed number of bytes.</summary>
+    /// <summary>Stands for a text with a length prefix, instead of a fixed number of bytes.</summary>
     private const int ShortText = -1;
     private const int LongText = -2;
 
@@ -44,7 +44,7 @@ public sealed record MessageProperties
     /// <summary>The priority that the publisher asked for.</summary>
     public byte? Priority { get; init; }
 
-    /// <summary>Connects an answer with its question.</summary>
+    /// <summary>Correlates a reply with its request.</summary>
     public string? CorrelationId { get; init; }
 
     /// <summary>The queue for a reply.</summary>
@@ -59,22 +59,21 @@ public sealed record MessageProperties
     /// <summary>When the publisher made the message, in seconds since 1970.</summary>
     public long? TimestampSeconds { get; init; }
 
-    /// <summary>What kind of message it is.</summary>
+    /// <summary>The application's name for the type of the message.</summary>
     public string? Type { get; init; }
 
-    /// <summary>The user who published it.</summary>
+    /// <summary>The user who published the message.</summary>
     public string? UserId { get; init; }
 
-    /// <summary>The program that published it.</summary>
+    /// <summary>The application that published the message.</summary>
     public string? AppId { get; init; }
 
-    /// <summary>Not used by AMQP 0-9-1, and kept.</summary>
+    /// <summary>Not used by AMQP 0-9-1, but preserved.</summary>
     public string? ClusterId { get; init; }
 
     /// <summary>Reads the properties of a message from the log.</summary>
-    /// <param name="encoded">What <see cref="Encode"/> made, or an AMQP client sent; empty if no
-    /// property is set.</param>
-    /// <param name="properties">The properties.</param>
+    /// <param name="encoded">The result of <see cref="Encode"/>, or the bytes from an AMQP client; empty if no property is
+    /// set.</param>
     /// <returns>False if the bytes are damaged.</returns>
     public static bool TryRead(ReadOnlyMemory<byte> encoded, out MessageProperties properties)
     {
@@ -134,7 +133,7 @@ public sealed record MessageProperties
     }
 
     /// <summary>
-    /// The properties for <see cref="Entries.MessageContent.Properties"/>. Empty if none is set.
+    /// Encodes the properties for <see cref="Entries.MessageContent.Properties"/>. Empty if no property is set.
     /// </summary>
     /// <exception cref="ArgumentException">A text has more than 255 bytes.</exception>
     public byte[] Encode()

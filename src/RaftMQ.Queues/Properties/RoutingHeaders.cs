@@ -8,10 +8,12 @@ public static class RoutingHeaders
     /// <summary>The name of the list that consumers see.</summary>
     public static ReadOnlySpan<byte> Cc => "CC"u8;
 
-    /// <summary>The name of the list that they do not see.</summary>
+    /// <summary>The name of the list that consumers do not see.</summary>
     public static ReadOnlySpan<byte> Bcc => "BCC"u8;
 
-    /// <summary>Whether a header is the list BCC. The HTTP API also accepts a text of that name, which it shows.</summary>
+    /// <summary>
+    /// Whether a header is the list BCC. The HTTP API also accepts a text header named BCC, which is not hidden.
+    /// </summary>
     public static bool IsHidden(Field header) => header.Type == 'A' && header.Name.Span.SequenceEqual(Bcc);
 
     /// <summary>Whether a header is the list CC or the list BCC.</summary>
@@ -21,7 +23,7 @@ public static class RoutingHeaders
     public static FieldTable WithoutHidden(FieldTable headers) => headers.Encoded.Span.IndexOf(Bcc) < 0 ? headers
         : FieldTable.Join(((List<Field>)[.. headers]).Where(header => !IsHidden(header)));
 
-    /// <summary>The texts in the list with this name. Values of other types are no routing keys.</summary>
+    /// <summary>The texts in the header list with the given name. Values of other types are not routing keys.</summary>
     public static List<Utf8Text> KeysIn(FieldTable headers, ReadOnlySpan<byte> name)
     {
         var keys = new List<Utf8Text>();

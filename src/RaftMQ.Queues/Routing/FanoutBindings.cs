@@ -2,7 +2,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>The bindings of a fanout exchange. All of them fit.</summary>
+/// <summary>The bindings of a fanout exchange. Every binding matches.</summary>
 internal sealed class FanoutBindings : IBindingIndex
 {
     private readonly HashSet<Binding> _all = [];

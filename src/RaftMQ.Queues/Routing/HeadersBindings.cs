@@ -2,7 +2,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>The bindings of a headers exchange. Each is compared with the message.</summary>
+/// <summary>The bindings of a headers exchange. Each binding is compared with the message.</summary>
 internal sealed class HeadersBindings : IBindingIndex
 {
     private readonly Dictionary<Binding, HeadersPattern> _patterns = [];

@@ -2,7 +2,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>What the arguments of a binding ask of the headers of a message.</summary>
+/// <summary>The conditions that the arguments of a binding put on the headers of a message.</summary>
 internal sealed class HeadersPattern
 {
     private readonly bool _all = true;

@@ -9,7 +9,7 @@ internal interface IBindingIndex
 
     void Remove(Binding binding);
 
-    /// <summary>Adds the matching bindings to the search in any order. Stops early if the search has no work left.</summary>
+    /// <summary>Adds the matching bindings to the search in any order. Stops early if the search has spent its budget.</summary>
     void Find(RouteSearch search);
 
     static IBindingIndex For(ExchangeType type) => type switch

@@ -4,8 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>
-/// The way of one message through the exchanges, and the work that the search has taken. The sum of the work does not depend on
-/// the order of the bindings, so all nodes agree on whether the search is too long.
+/// The search for the route of one message through the exchanges, and its cost. The total cost does not depend on the order of
+/// the bindings, so all nodes agree on whether the search is too long.
 /// </summary>
 internal sealed class RouteSearch
 {
@@ -15,7 +15,7 @@ internal sealed class RouteSearch
     private Dictionary<Utf8Text, Field>? _headers;
 
     /// <param name="envelope">The message. Its properties are decoded only if a binding or its routing keys need them.</param>
-    /// <param name="maxSteps">The work after which the search is given up.</param>
+    /// <param name="maxSteps">The budget. The search is aborted after this many steps.</param>
     public RouteSearch(in Envelope envelope, long maxSteps)
     {
         (_envelope, _maxSteps) = (envelope, maxSteps);
@@ -30,7 +30,7 @@ internal sealed class RouteSearch
 
     public List<Utf8Text> RoutingKeys { get; }
 
-    /// <summary>The one of them that the current exchange is asked for.</summary>
+    /// <summary>The routing key that is being matched against the current exchange.</summary>
     public Utf8Text RoutingKey { get; private set; }
 
     /// <summary>The matching bindings of the current exchange.</summary>
@@ -46,11 +46,13 @@ internal sealed class RouteSearch
         : default;
 
     /// <summary>Counts work.</summary>
-    /// <returns>False if the search must be given up.</returns>
+    /// <returns>False if the search must be aborted.</returns>
     public bool TrySpend(long steps) => (Steps += steps) <= _maxSteps;
 
-    /// <summary>Sets <see cref="Found"/> to the bindings of an exchange that match. One may be there several times.</summary>
-    /// <returns>False if the search must be given up.</returns>
+    /// <summary>
+    /// Sets <see cref="Found"/> to the matching bindings of an exchange. A binding may be listed several times.
+    /// </summary>
+    /// <returns>False if the search must be aborted.</returns>
     public bool TryFindBindings(Exchange exchange)
     {
         Found.Clear();
@@ -69,7 +71,7 @@ internal sealed class RouteSearch
         return true;
     }
 
-    /// <summary>Whether there is a header of this name with an equal value, or any value if the field is of type V.</summary>
+    /// <summary>Whether the message has a header with the field's name and value. A field of type V matches any value.</summary>
     public bool HasHeader(Field field)
     {
         _headers ??= Read();
@@ -85,7 +87,7 @@ internal sealed class RouteSearch
         _ => one.Type == other.Type && one.Value.Span.SequenceEqual(other.Value.Span),
     };
 
-    /// <summary>Long values are not decoded, because each binding would do that again.</summary>
+    /// <summary>Values of variable length are not decoded, because each binding would decode them again.</summary>
     private static object? NumberOf(Field field) => field.Type is 'S' or 'x' or 'A' or 'F' ? null : field.ToObject();
 
     private Dictionary<Utf8Text, Field> Read()

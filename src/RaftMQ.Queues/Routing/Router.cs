@@ -2,17 +2,16 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>What routing a message has led to.</summary>
-/// <param name="HasExchange">False if there is no such exchange.</param>
-/// <param name="Steps">The work of the search, also if its result was cached. If this is above the allowed work, the search was
-/// given up and has found no queue.</param>
-/// <param name="NeedsHeaders">Whether the route depends on headers that are not known. Then it has no queue.</param>
+/// <summary>The result of routing a message.</summary>
+/// <param name="HasExchange">False if the exchange does not exist.</param>
+/// <param name="Steps">The work of the search, even if the result was cached. A value above the budget means that the search was
+/// aborted and found no queue.</param>
+/// <param name="NeedsHeaders">Whether the route depends on headers that are not known. Then no queue is returned.</param>
 internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false);
 
 /// <summary>What decides the route of a published message or a dead letter.</summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Exchange">The first exchange; empty for the default one.</param>
-/// <param name="RoutingKey">The routing key.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Exchange">The first exchange; empty for the default exchange.</param>
 /// <param name="Properties">The properties in AMQP's encoding; null if they are not known.</param>
 /// <param name="HasMoreKeys">Whether the headers CC and BCC are routing keys, too.</param>
 /// <param name="DeadLetter">The origin of a dead letter, whose deaths count as headers.</param>
@@ -29,7 +28,7 @@ internal sealed class Router(EngineState state)
     /// <summary>The size at which the cache is emptied: about 10,000 short routes.</summary>
     private const int MaxCacheBytes = 2 * 1024 * 1024;
 
-    /// <summary>A route in the cache without its routing key and its queues.</summary>
+    /// <summary>The memory of a cached route, without its routing key and its queues.</summary>
     private const int RouteBytes = 180;
 
     private static readonly Comparison<Queue> ById = (a, b) => a.Id.CompareTo(b.Id);
@@ -38,7 +37,7 @@ internal sealed class Router(EngineState state)
     private long _cacheBytes;
     private ulong _version;
 
-    /// <summary>Adds the queues that get a message to a list, in the order of their numbers.</summary>
+    /// <summary>Adds the queues that get a message to a list, sorted by id.</summary>
     public Route Find(in Envelope envelope, List<Queue> queues)
     {
         if (envelope is { Exchange.IsEmpty: true, HasMoreKeys: false })
@@ -76,7 +75,7 @@ internal sealed class Router(EngineState state)
             }
         }
 
-        // Where a search is given up depends on the order of the bindings, so its steps are not reported.
+        // The point at which a search is aborted depends on the order of the bindings, so the exact steps are not reported.
         queues.AddRange(found.Steps <= maxSteps && !needsHeaders ? found.Queues : []);
         return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders);
     }
@@ -88,7 +87,7 @@ internal sealed class Router(EngineState state)
         return sorted;
     }
 
-    /// <summary>The default exchange with several routing keys.</summary>
+    /// <summary>Routes through the default exchange with several routing keys.</summary>
     private Queue[] FindByName(uint virtualHost, RouteSearch search)
     {
         search.TrySpend(search.RoutingKeys.Count * Work.Visit);
@@ -130,7 +129,9 @@ internal sealed class Router(EngineState state)
         return InOrder(queues);
     }
 
-    /// <summary>As an alternate exchange, the default exchange has no bindings, but a policy may give it an alternate.</summary>
+    /// <summary>
+    /// The alternate may be the default exchange, which has no bindings but may get its own alternate from a policy.
+    /// </summary>
     private Exchange? AlternateOf(Exchange exchange, RouteSearch search)
     {
         long steps = 0;

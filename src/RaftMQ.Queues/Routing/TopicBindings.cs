@@ -3,8 +3,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>
-/// The bindings of a topic exchange: a tree of words. The time to find those that fit depends on
-/// the message and on how many come near, not on how many there are.
+/// The bindings of a topic exchange, as a trie of words. The time of a search depends on the routing key and on how many patterns
+/// match a prefix of the key, not on the total number of bindings.
 /// </summary>
 internal sealed class TopicBindings : IBindingIndex
 {
@@ -13,7 +13,7 @@ internal sealed class TopicBindings : IBindingIndex
 
     private readonly Node _root = new(isAnyWords: false);
 
-    /// <summary>One table for all nodes takes a fifth of the memory of a table in each.</summary>
+    /// <summary>One dictionary for all nodes takes a fifth of the memory of a dictionary in each node.</summary>
     private readonly Dictionary<(Node Parent, Utf8Text Word), Node> _children = [];
 
     public void Add(Binding binding)
@@ -52,7 +52,7 @@ internal sealed class TopicBindings : IBindingIndex
 
     public void Find(RouteSearch search)
     {
-        // All nodes that the words up to now can lead to.
+        // The nodes that match the words read so far.
         var reached = new HashSet<Node>();
         Reach(_root, reached);
         foreach (Utf8Text word in WordsOf(search.RoutingKey))
@@ -95,7 +95,7 @@ internal sealed class TopicBindings : IBindingIndex
         }
     }
 
-    /// <summary>Adds a node, and those that follow it without a word.</summary>
+    /// <summary>Adds a node and the chain of # nodes below it, because # also matches zero words.</summary>
     private void Reach(Node node, HashSet<Node> reached)
     {
         while (reached.Add(node) && _children.TryGetValue((node, AnyWords), out Node? next))
@@ -122,8 +122,8 @@ internal sealed class TopicBindings : IBindingIndex
         }
     }
 
-    /// <summary>What follows the same words.</summary>
-    /// <param name="isAnyWords">Whether its word is #.</param>
+    /// <summary>A node of the trie: the patterns that begin with the same words.</summary>
+    /// <param name="isAnyWords">Whether the word of the node is #.</param>
     private sealed class Node(bool isAnyWords)
     {
         public bool IsAnyWords => isAnyWords;

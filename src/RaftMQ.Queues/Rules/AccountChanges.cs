@@ -5,7 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out the operations on users, permissions and tokens.</summary>
+/// <summary>Executes the operations on users, permissions and tokens.</summary>
 internal sealed class AccountChanges(EngineState state, RequestScope scope)
 {
     private Accounts Accounts => state.Accounts;
@@ -64,7 +64,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         ? Refused(Refusal.NoSuchToken)
         : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
 
-    /// <summary>A virtual host was deleted.</summary>
+    /// <summary>Removes the permissions in a virtual host that was deleted.</summary>
     public void RemovePermissionsIn(uint virtualHost)
     {
         Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost);
@@ -79,7 +79,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
 
     private RequestResult Change(Accounts changed)
     {
-        // Some changes look at all records.
+        // Some changes scan all permissions and tokens.
         scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TokenSet.Count;
         if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MaxOfEach)
         {

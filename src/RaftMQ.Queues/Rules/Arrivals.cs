@@ -5,15 +5,14 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Adds new messages to queues.</summary>
 internal sealed class Arrivals(RequestScope scope)
 {
-    /// <summary>A quorum queue has two priorities. Messages above this one have the high one.</summary>
+    /// <summary>A quorum queue has two priorities, normal and high. A message priority above this value is high.</summary>
     private const int HighestNormalPriority = 4;
 
     /// <summary>Adds a message at the end of a queue.</summary>
-    /// <param name="queue">The queue.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="origin">How it came here; null if by the name of the queue.</param>
-    /// <param name="holder">0 if it is ready. <see cref="Holder.DeadLetter"/> if the full queue gives it up at once.</param>
-    /// <param name="untilMs">The log time until which it is delayed or retried.</param>
+    /// <param name="origin">How the message reached the queue; null if it was published by the name of the queue.</param>
+    /// <param name="holder">0 for a ready message. <see cref="Holder.DeadLetter"/> if a full queue dead-letters it at
+    /// once.</param>
+    /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
     public void Add(Queue queue, Message message, Origin? origin, ulong holder = 0, long untilMs = 0)
     {
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
@@ -23,7 +22,7 @@ internal sealed class Arrivals(RequestScope scope)
         if (holder == 0 && queue.Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null }
             && queue.Consumers.Next(queue, idle: false) == 0)
         {
-            // The message is never stored, so it cannot push out one that came before this time to live was set.
+            // The message is never stored, so it cannot evict a message that arrived before this time to live was set.
             queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
             return;
         }

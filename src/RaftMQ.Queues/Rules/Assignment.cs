@@ -3,13 +3,13 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Gives messages to consumers, and then gives up what is too much. It runs after each request for
-/// each queue that changed.
+/// Serves queues: delivers messages to consumers, then drops or dead-letters messages over the length limit. Each queue that a
+/// request changed is served after the request.
 /// </summary>
 internal sealed class Assignment(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
 {
     /// <summary>Serves the queues that the request changed.</summary>
-    /// <param name="work">The most units of work.</param>
+    /// <param name="work">The budget, in units of work.</param>
     public void ServeChanged(int work)
     {
         while (scope.TryTakeChanged(out Queue? queue))
@@ -19,9 +19,8 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
     }
 
     /// <summary>Serves a queue until nothing is left to do.</summary>
-    /// <param name="queue">The queue.</param>
-    /// <param name="work">The most units of work.</param>
-    /// <returns>How many it took.</returns>
+    /// <param name="work">The budget, in units of work.</param>
+    /// <returns>The units of work that were used.</returns>
     public int Serve(Queue queue, int work)
     {
         if (queue.IsDeleted)
@@ -69,7 +68,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         if (queue.Messages.Ready > 0 && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
         {
-            // A classic queue applies its limits to a returned message at once, and to a new one only if nobody takes it.
+            // A classic queue applies its limits to a returned message at once, and to a new message only if no consumer is free.
             queue.TryGetHead(out StoredMessage ready);
             if (ready.Message.IsRedelivered && queue is { Settings.Type: QueueType.Classic, IsOverfull: true })
             {
@@ -87,7 +86,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
     {
         if (queue.IsOverfull)
         {
-            // RabbitMQ gives up the message that is next, even if it has the highest priority.
+            // RabbitMQ evicts the head of the queue, even if the head has the highest priority.
             _ = queue.IsNative ? queue.Messages.TryGetLeastReady(out StoredMessage victim) : queue.TryGetHead(out victim);
             moves.Detach(queue, victim);
             if (queue.Settings.Overflow == QueueOverflow.DeadLetterOldest)

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal)
 {
-    /// <summary>The part of an <see cref="Operations.AdvanceTime"/>.</summary>
+    /// <summary>Does the share of the cleanup that belongs to one <see cref="Operations.AdvanceTime"/>.</summary>
     public void Continue()
     {
         int work = state.Limits.WorkPerAdvance / 2;
@@ -37,8 +37,8 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
         }
     }
 
-    /// <summary>Removes bindings, then queues, then exchanges, and at last the virtual host with its policies.</summary>
-    /// <returns>The work that is left of the budget.</returns>
+    /// <summary>Removes bindings, then queues, then exchanges, and finally the virtual host with its policies.</summary>
+    /// <returns>The remaining budget.</returns>
     public int Remove(VirtualHostState host, int work)
     {
         for (; work > 0; work--)

@@ -4,33 +4,33 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Sends messages that a queue gives up to its dead-letter target.</summary>
+/// <summary>Sends dead letters to the dead-letter target of their queue.</summary>
 internal sealed class DeadLetters(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
-    /// <summary>A letter that needs its headers takes a log entry for each attempt, so it is retried less often.</summary>
+    /// <summary>A dead letter that needs its headers costs a log entry for each attempt, so it is retried less often.</summary>
     private const int RetryWithHeadersMs = 10_000;
 
     private const int RetryMs = 1_000;
 
     private readonly List<Queue> _targets = [];
 
-    /// <summary>The full queues for which the source keeps a copy.</summary>
+    /// <summary>The full target queues. The source queue keeps a copy of the dead letter for each, to retry later.</summary>
     private readonly List<Queue> _owed = [];
 
-    // Many messages of a queue often die together. They share the object that says how.
+    // Many messages of a queue often die together. They share one cached origin.
     private (Origin? Before, Queue? Queue, DeathReason Reason, long Seconds, DeadLetterTarget? Target) _last;
     private Origin? _lastOrigin;
 
-    /// <summary>When a dead letter that cannot be sent now is tried again. All that wait try in the same entry.</summary>
+    /// <summary>
+    /// The log time of the next retry. The time is rounded, so that one entry retries all waiting dead letters.
+    /// </summary>
     public long NextRetryMs(bool needsHeaders = false) =>
         state.NowMs - (state.NowMs % RetryMs) + (needsHeaders ? RetryWithHeadersMs : RetryMs);
 
     /// <summary>Sends a detached message to the dead-letter target of its queue.</summary>
-    /// <param name="queue">Its queue.</param>
-    /// <param name="position">Its position.</param>
     /// <param name="message">The message, with the reason of its death.</param>
-    /// <param name="properties">Its properties; null if they are not known.</param>
-    /// <returns>Unless it was sent, nothing has changed.</returns>
+    /// <param name="properties">The properties of the message; null if they are not known.</param>
+    /// <returns>The outcome. If the message was not sent, nothing has changed.</returns>
     public DeadLetterOutcome Send(Queue queue, ulong position, in Message message, ReadOnlyMemory<byte>? properties)
     {
         scope.HasPostponed |= scope.DeadLetterWork <= 0;
@@ -41,8 +41,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return outcome;
     }
 
-    /// <summary>Sends a detached dead letter back to the queue that gave it up last.</summary>
-    /// <returns>False if that queue is gone or full. Then nothing has changed.</returns>
+    /// <summary>Sends a detached dead letter back to the queue in which it died last.</summary>
+    /// <returns>False if that queue is deleted or full. Then nothing has changed.</returns>
     public bool TrySendBack(Queue queue, ulong position, in Message message)
     {
         Death death = queue.Messages.OriginOf(position, message)!.Deaths[0];
@@ -67,8 +67,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return true;
     }
 
-    /// <summary>Finds the targets, with the router of publishes.</summary>
-    /// <returns>Null if the letter may go to them, even if there are none.</returns>
+    /// <summary>Finds the target queues, with the same router that publishes use.</summary>
+    /// <returns>Null if the dead letter may go to the targets, even if there are none.</returns>
     private DeadLetterOutcome? Route(
         Queue queue, Origin? before, DeathReason reason, ReadOnlyMemory<byte>? properties, out Origin origin)
     {
@@ -107,7 +107,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             return DeadLetterOutcome.Refused;
         }
 
-        // The copies for full queues stay in the source. Each has an origin of its own, and no number is longer than this one.
+        // The copies for full queues stay in the source, each with its own origin. The check assumes the longest queue id.
         int accepting = _targets.Count;
         _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
         Origin largest = _owed.Count == 0 ? origin : origin.WithOwedTo(uint.MaxValue);
@@ -126,7 +126,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
             arrivals.Add(to, copy, there, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
 
-            // It may be served later in this request.
+            // The target may be served later in this request.
             state.Queues.Reindex(to);
         }
 
@@ -141,8 +141,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return DeadLetterOutcome.Sent;
     }
 
-    /// <summary>Removes the targets that the letter would go round to, and those that are full.</summary>
-    /// <returns>Whether the letter goes to the others.</returns>
+    /// <summary>Removes the targets that would form a cycle, and the full targets.</summary>
+    /// <returns>Whether the dead letter goes to the remaining targets.</returns>
     private bool TryChooseTargets(DeadLetterStrategy strategy, in Message message, Origin origin)
     {
         _owed.Clear();
@@ -155,7 +155,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
                 continue;
             }
 
-            // RabbitMQ does not ask a quorum queue whether it has space for a letter that nobody will retry.
+            // RabbitMQ does not check the limits of a quorum queue for a dead letter that will not be retried.
             bool takesAll = to.Settings.Type == QueueType.Quorum || Space.DeadLettersRefused(to);
             if (!IsFull(to, message) || (strategy == DeadLetterStrategy.AtMostOnce && takesAll))
             {
@@ -171,7 +171,9 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return kept > 0 && (kept == routed || strategy != DeadLetterStrategy.Park);
     }
 
-    /// <summary>In a classic queue, messages that a consumer is about to get do not cost a dead letter its place.</summary>
+    /// <summary>
+    /// A classic queue with a ready message and a free consumer is not full: a delivery is about to free space.
+    /// </summary>
     private bool IsFull(Queue queue, in Message message) =>
         space.CheckQueue(queue, message.Length, message.BodyLength).Refusal != Refusal.None
         && !(queue is { Settings.Type: QueueType.Classic, Messages.Ready: > 0 } && queue.Consumers.Next(queue, idle: false) != 0);

@@ -4,7 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out the operations on virtual hosts, limits and policies.</summary>
+/// <summary>Executes the operations on virtual hosts, limits and policies.</summary>
 internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup)
 {
     public RequestResult Execute(in CreateVirtualHost create)
@@ -94,8 +94,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             : new RequestResult { Refusal = Refusal.NoSuchPolicy };
 
     /// <summary>
-    /// Replaces, adds or removes a policy. It first finds the queues and exchanges that get another policy, and changes nothing
-    /// if that takes too much work. It tries only the patterns whose result the present policy of a name does not tell.
+    /// Replaces, adds or removes a policy. First finds the queues and exchanges that get another policy, and changes nothing if
+    /// the search takes too much work. A pattern is tried only if it can change the policy of a queue or exchange.
     /// </summary>
     private RequestResult Replace(Policy? former, Policy? policy)
     {

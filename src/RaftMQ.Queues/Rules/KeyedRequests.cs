@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Recognises requests that were executed before, by their keys.</summary>
+/// <summary>Makes requests idempotent: recognises a repeated request by its key.</summary>
 internal sealed class KeyedRequests(EngineState state, RequestScope scope)
 {
     private KeyHash _key;
@@ -13,7 +13,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     private VirtualHostState _host = state.VirtualHosts.Default;
 
     /// <summary>
-    /// Answers a request with a key, if it can be answered without carrying it out.
+    /// Returns true if a request with a key must not be executed: the request is a duplicate, or its key is refused.
     /// </summary>
     public bool TryRespond(in Request request, out RequestResult result)
     {
@@ -46,9 +46,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         return result.Refusal != Refusal.None;
     }
 
-    /// <summary>
-    /// Remembers the request of the last <see cref="TryRespond"/>, after it was executed.
-    /// </summary>
+    /// <summary>Remembers the request of the last <see cref="TryRespond"/>, after it was executed.</summary>
     public void Remember(in Request request, in RequestResult result)
     {
         OperationKind kind = request.Kind;
@@ -70,7 +68,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         state.RequestKeys.Put(_host, _key, remembered, _request, state.NowMs, state.Limits.IdempotencyKeyWindowMs);
     }
 
-    /// <summary>Adds to a refusal when the table forgets its oldest keys.</summary>
+    /// <summary>Adds a retry delay to a refusal: the time until the table evicts its oldest keys.</summary>
     public static RequestResult WithRetry(in RequestResult result, KeyTable table, EngineState state) =>
         result.Refusal == Refusal.None ? result
             : result with { RetryAfterMs = table.NextDropMs == long.MaxValue ? 1 : Math.Max(table.NextDropMs - state.NowMs, 1) };
@@ -119,8 +117,8 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     }
 
     /// <summary>
-    /// The ids of the messages that a transaction has published. Only the first is remembered. The
-    /// others follow from it, because the request has the same bytes.
+    /// Rebuilds the result of a repeated transaction. Only the first message id is stored. The other ids follow from the first,
+    /// because the repeated request has the same bytes.
     /// </summary>
     private RequestResult RepeatTransaction(in Transaction transaction, MessageId firstId)
     {
@@ -139,10 +137,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
-    /// <summary>
-    /// Delivers what a take still holds. Nothing changes, so the receipts are those of the first
-    /// time.
-    /// </summary>
+    /// <summary>Delivers again what a receive still holds. Nothing changes, so the receipts stay the same.</summary>
     private RequestResult DeliverAgain(ulong holder, uint id)
     {
         int first = scope.Results.Deliveries.Count;

@@ -5,13 +5,13 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// The ways in which a message changes its place. All rules use these, so a message is never in two
-/// places, and its consumer always knows what it holds.
+/// Moves messages between the ready state and their holders. All rules use these methods, so a message is never in two places,
+/// and a consumer's count of held messages is always right.
 /// </summary>
 internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters)
 {
     /// <summary>
-    /// Removes a message from where it is. The caller puts it elsewhere, or counts why it is gone.
+    /// Removes a message from the ready set or from its holder. The caller must put the message elsewhere, or count it as gone.
     /// </summary>
     public void Detach(Queue queue, in StoredMessage stored)
     {
@@ -53,14 +53,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             && queue.HadConsumer && queue.Consumers.Count == 0;
     }
 
-    /// <summary>Hands out a message that nobody holds.</summary>
-    /// <param name="queue">Its queue.</param>
-    /// <param name="stored">The message.</param>
-    /// <param name="holder">Who gets it.</param>
+    /// <summary>Delivers a message that no consumer or receive holds.</summary>
     /// <param name="consumer">The holder, if it is a consumer.</param>
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
-    /// <param name="flags">How it is handed out.</param>
-    /// <returns>False if it has expired.</returns>
+    /// <returns>False if the message has expired.</returns>
     public bool TryDeliver(
         Queue queue,
         in StoredMessage stored,
@@ -96,8 +92,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Returns a detached message to its place. One that has failed often is isolated, so that it
-    /// cannot fail together with others.
+    /// Returns a detached message to its position. A message that has failed often is isolated, so that other messages cannot
+    /// fail with it.
     /// </summary>
     public void Return(Queue queue, ulong position, in Message message)
     {
@@ -124,7 +120,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
     }
 
-    /// <summary>Returns a detached message that has not failed, unless its queue counts all returns.</summary>
+    /// <summary>Returns a detached message without counting a failure, unless the queue counts all returns as failures.</summary>
     /// <inheritdoc cref="Fail"/>
     public void Release(Queue queue, ulong position, in Message message, long? delayMs)
     {
@@ -139,12 +135,9 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Counts a failure of a detached message, if its queue counts any. Then it dies, or returns after a delay.
+    /// Counts a failure of a detached message, if its queue counts failures. The message then dies, or returns after a delay.
     /// </summary>
-    /// <param name="queue">Its queue.</param>
-    /// <param name="position">Its position.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="delayMs">The delay, or null for that of the queue's settings.</param>
+    /// <param name="delayMs">The delay; null for the retry delay in the queue's settings.</param>
     public void Fail(Queue queue, ulong position, in Message message, long? delayMs)
     {
         Message failed = message.WithFailures(message.Failures + 1);
@@ -163,8 +156,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Sends a detached message to the dead-letter target of its queue, after the dead letters that wait there. Without a target
-    /// the message is parked, unless it has expired or was discarded.
+    /// Sends a detached message to the dead-letter target of its queue, behind the waiting dead letters. Without a target the
+    /// message is parked, unless it has expired or was discarded.
     /// </summary>
     public void GiveUp(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded = false)
     {
@@ -192,7 +185,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
     }
 
-    /// <summary>Sends the dead letters that wait for these headers, as far as there is work left for them.</summary>
+    /// <summary>Sends the dead letters that wait for the headers in the operation, as far as the budget allows.</summary>
     public RequestResult Execute(in RouteDeadLetters route)
     {
         foreach (DeadLetterHeaders letter in route.Letters)
@@ -214,11 +207,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     public static void Drop(Queue queue, ulong position, in Message message) =>
         Remove(queue, position, message, queue.Counters with { Dropped = queue.Counters.Dropped + 1 });
 
-    /// <summary>Ends the stay of a detached message.</summary>
-    /// <param name="queue">Its queue.</param>
-    /// <param name="position">Its position.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="counters">The counters of the queue with the reason.</param>
+    /// <summary>Removes a detached message from its queue permanently.</summary>
+    /// <param name="counters">The new counters of the queue, in which the caller has counted the removal.</param>
     public static void Remove(Queue queue, ulong position, in Message message, in QueueCounters counters)
     {
         queue.Counters = counters;
@@ -232,7 +222,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         DeadLetterOutcome? outcome =
             queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, properties);
 
-        // The counters are read after sending: the queue may have got its own dead letter.
+        // The counters are read after sending, because the queue may be its own dead-letter target.
         QueueCounters counters = queue.Counters;
         switch (outcome)
         {

@@ -5,35 +5,31 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out <see cref="Publish"/>.</summary>
+/// <summary>Executes <see cref="Publish"/>.</summary>
 internal sealed class Publishing(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
-    /// <summary>The plan of the check: the queues that get the message.</summary>
+    /// <summary>The plan: the queues that get the message.</summary>
     private readonly List<Queue> _targets = [];
     private KeyHash _id;
 
-    /// <summary>What the first queue that knows the id remembers.</summary>
+    /// <summary>The stored result of the first queue that knows the deduplication id.</summary>
     private KeyResult? _first;
 
-    /// <summary>The refusal of the first full queue, if others get the message.</summary>
+    /// <summary>The refusal of the first full queue, if other queues get the message.</summary>
     private RequestResult _full;
 
-    /// <summary>How long the message is delayed, in milliseconds.</summary>
     private long _delayMs;
 
-    /// <summary>The client that gets the message as a reply, if one does.</summary>
+    /// <summary>Set if the message is a direct reply: the message goes to a client instead of a queue.</summary>
     private DirectReply? _reply;
 
-    /// <summary>The last origin. Messages with the same exchange and routing key share
-    /// it.</summary>
+    /// <summary>The last origin, cached for further messages with the same exchange and routing key.</summary>
     private Origin? _origin;
 
     /// <summary>The queues that get the message of the last <see cref="Check"/>.</summary>
     public IReadOnlyList<Queue> Targets => _targets;
 
-    /// <summary>
-    /// How many queues the last checked message was routed to, including those that know its id.
-    /// </summary>
+    /// <summary>How many queues the last checked message was routed to, including those that know its id.</summary>
     public int RoutedQueues { get; private set; }
 
     /// <summary>The steps of <see cref="Work"/> for routing the last planned message and for its copies.</summary>
@@ -74,7 +70,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         return space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
     }
 
-    /// <summary>Finds the queues that get the message, without a look at their space.</summary>
+    /// <summary>Finds the queues that get the message, without checking their space.</summary>
     public RequestResult Plan(in Publish publish)
     {
         _targets.Clear();
@@ -163,7 +159,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
 
-    /// <summary>Removes the full queues from the plan, except those that make a dead letter of the message.</summary>
+    /// <summary>Removes the full queues from the plan, except queues that dead-letter a refused message.</summary>
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>
     private RequestResult CheckQueues(in Publish publish)
     {
@@ -188,7 +184,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         return kept == 0 ? _full : default;
     }
 
-    /// <summary>How the message comes into its queues; null if by the name of the queue.</summary>
+    /// <summary>How the message reaches its queues; null if it is published by the name of the queue.</summary>
     private Origin? OriginOf(in Publish publish)
     {
         var exchange = new Utf8Text(publish.Content.Exchange);
@@ -205,7 +201,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys, wasDelayed);
     }
 
-    /// <summary>Removes the queues that know the id from the plan.</summary>
+    /// <summary>Deduplicates: removes from the plan the queues that already know the id of the message.</summary>
     private RequestResult CheckId(in Publish publish)
     {
         _id = KeyHash.Of(publish.Id.Span);

@@ -5,8 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Carries out <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>: a limited number of
-/// messages a request.
+/// Executes <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>, for a bounded number of messages per request.
 /// </summary>
 internal sealed class Purging(
     EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues)
@@ -43,7 +42,7 @@ internal sealed class Purging(
 
         scope.Change(queue);
 
-        // Also a purge that finds no message begins the turns anew.
+        // A purge resets the priority turn, even if the purge finds no message.
         queue.PriorityTurn = treatment is Treatment.Purge or Treatment.PurgeWithParked ? (byte)0 : queue.PriorityTurn;
         below = below == 0 ? queue.NextSequence : below;
         int count = 0;
@@ -71,7 +70,7 @@ internal sealed class Purging(
             && TrySendBack(queue, stored);
         }
 
-        // It would return as one of the oldest messages, and the queue would give it up at once.
+        // A full queue would evict the message at once, because the message returns to its old position.
         if (treatment == Treatment.Redrive && !queue.Rejects && !Space.HasSpaceFor(queue, stored.Message))
         {
             return false;
@@ -107,7 +106,7 @@ internal sealed class Purging(
         return true;
     }
 
-    /// <summary>Finds the next message to treat, and moves <paramref name="from"/> to it.</summary>
+    /// <summary>Finds the next message to purge or redrive, and sets <paramref name="from"/> to its position.</summary>
     private static bool TryGetNext(Queue queue, ulong below, Treatment treatment, ref ulong from, out StoredMessage stored)
     {
         while (TryGetFrom(queue, treatment, from, out stored))
@@ -124,7 +123,7 @@ internal sealed class Purging(
                 return false;
             }
 
-            // All others of this priority are newer still.
+            // All further messages of this priority are even newer.
             from = Position.Of(priority - 1, 0);
         }
 
@@ -139,7 +138,9 @@ internal sealed class Purging(
         _ => queue.Messages.TryGetReadyFrom(from, out stored),
     };
 
-    /// <summary>For RabbitMQ a dead letter has left its queue, so a purge of its types leaves those that still wait.</summary>
+    /// <summary>
+    /// In RabbitMQ a dead letter has left its queue, so purging a classic or quorum queue keeps waiting dead letters.
+    /// </summary>
     private static bool TryGetWaiting(Queue queue, ulong from, bool includesParked, out StoredMessage stored)
     {
         bool found = queue.Messages.TryGetReadyFrom(from, out stored);

@@ -4,9 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Carries out <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and <see cref="DeleteQueue"/>.
-/// </summary>
+/// <summary>Executes <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and <see cref="DeleteQueue"/>.</summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     public RequestResult Execute(in DeclareQueue declare)
@@ -20,7 +18,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         bool isNew = queue is null;
         if (queue is null)
         {
-            // The name must not hold on to the memory of the whole entry.
+            // Copy the name, so that it does not keep the whole entry in memory.
             var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
             VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
             queue = new Queue(state.Memory, host, state.Queues.FreeId, name, OwnerOf(declare))

@@ -4,8 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Deletes queues. The messages go with their collections, so it takes no longer for a long queue. A queue with shared
-/// bodies keeps its messages, and one with very many bindings keeps those, for <see cref="Cleanup"/>.
+/// Deletes queues. Messages are dropped with their collections, so the time does not depend on the length of the queue. The
+/// messages of a queue with shared bodies, and bindings over the removal budget, are left for <see cref="Cleanup"/>.
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 {

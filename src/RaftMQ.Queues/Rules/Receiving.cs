@@ -4,7 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out <see cref="Receive"/>.</summary>
+/// <summary>Executes <see cref="Receive"/>.</summary>
 internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves)
 {
     public RequestResult Execute(in Receive receive)
@@ -21,7 +21,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         queue.UsedAtMs = state.NowMs;
         if (consumer is { Held: 0 })
         {
-            // It never existed for others, so the queue has not lost a consumer.
+            // Nobody has seen this consumer, so its removal must not count as the loss of a consumer.
             queue.Consumers.Remove(consumer);
             state.Consumers.Remove(consumer);
         }
@@ -40,7 +40,8 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
 
         Refusal refusal = queue.IsLockedFor(scope.Run, receive.Session) ? Refusal.Locked
             : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
-            : receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null ? Refusal.ConsumerExists
+            : receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null
+                ? Refusal.ConsumerExists
             : Refusal.None;
         return refusal == Refusal.None && receive.Consumer != 0 ? state.CheckConsumer(queue, receive.User)
             : new RequestResult { Refusal = refusal };
@@ -75,7 +76,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             }
         }
 
-        // The count that a classic queue reports leaves out the expired messages that are now at its head.
+        // A classic queue reports its count without the expired messages that are now at its head.
         for (work = queue.Settings.Type == QueueType.Classic ? work : 0;
             work > 0 && queue.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
             work--)
@@ -85,9 +86,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         }
     }
 
-    /// <summary>
-    /// The consumer of a take gets nothing later, so it is cancelled from the beginning.
-    /// </summary>
+    /// <summary>The consumer of a receive gets no later deliveries, so it is created as cancelled.</summary>
     private Consumer AddConsumer(Queue queue, in Receive receive)
     {
         var consumer = new Consumer(

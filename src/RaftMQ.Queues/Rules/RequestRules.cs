@@ -6,8 +6,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Executes requests. Each operation calls its own rule. A rule first checks, which changes nothing, and then makes the change,
-/// which cannot fail. Afterwards the queues that changed are served.
+/// Executes requests. Each operation calls its own rule. A rule first checks the request without changing anything, and then
+/// makes the change, which cannot fail. Afterwards the changed queues are served.
 /// </summary>
 internal sealed class RequestRules
 {
@@ -84,7 +84,7 @@ internal sealed class RequestRules
         int listed = _scope.Results.Deliveries.Count + _scope.Results.Settled.Count;
         if (hasKey && _keys.TryRespond(request, out RequestResult known))
         {
-            // A repeated request does no more than list its messages again.
+            // A repeated request costs only the listing of its messages.
             _scope.Work += (_scope.Results.Deliveries.Count + _scope.Results.Settled.Count - listed) * Work.Message;
             return known;
         }

@@ -4,30 +4,32 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>What the rules know of the request that they carry out, and what it leads to.</summary>
+/// <summary>The context of the current request: its run, its budgets, its results and the queues that it changed.</summary>
 internal sealed class RequestScope
 {
     private readonly PriorityQueue<Queue, uint> _changed = new();
 
-    /// <summary>The run of the batch; 0 if it has none.</summary>
+    /// <summary>The run of the batch; 0 if the batch has no run.</summary>
     public uint Run { get; set; }
 
-    /// <summary>The place of the request in its entry.</summary>
+    /// <summary>The index of the request in its entry.</summary>
     public int Place { get; private set; }
 
     /// <inheritdoc cref="Entries.Request.Epoch"/>
     public uint? Epoch { get; private set; }
 
-    /// <summary>Whether the request ends a session or a run. Returning their messages has the budget of a time step.</summary>
+    /// <summary>
+    /// Whether the request ends a session or a run. Such a request has the budget of a time step to return messages.
+    /// </summary>
     public bool EndsSessions { get; set; }
 
-    /// <summary>How many messages it added or settled: each allows more work.</summary>
+    /// <summary>How many messages the request added or settled. Each message raises the budget.</summary>
     public int Messages { get; set; }
 
     /// <summary>The steps of <see cref="Queues.Work"/> that the request has taken.</summary>
     public long Work { get; set; }
 
-    /// <summary>The steps that dead letters may still take. The last one may take more.</summary>
+    /// <summary>The steps that remain for dead letters. The last dead letter may exceed them.</summary>
     public long DeadLetterWork { get; private set; }
 
     /// <summary>Whether a dead letter had to wait because <see cref="DeadLetterWork"/> was spent.</summary>
@@ -45,10 +47,10 @@ internal sealed class RequestScope
 
     public void AllowDeadLetters(long work) => (DeadLetterWork, HasPostponed) = (work, false);
 
-    /// <summary>Counts the steps of a dead letter. Those of its copies are counted as they are made.</summary>
+    /// <summary>Counts the steps of a dead letter. The steps of its copies are counted when the copies are made.</summary>
     public void SpendOnDeadLetter(long steps) => DeadLetterWork -= steps;
 
-    /// <summary>Takes the queue with the lowest number among those that changed.</summary>
+    /// <summary>Dequeues the changed queue with the lowest id.</summary>
     public bool TryTakeChanged([NotNullWhen(true)] out Queue? queue)
     {
         bool found = _changed.TryDequeue(out queue, out _);
@@ -60,7 +62,7 @@ internal sealed class RequestScope
         return found;
     }
 
-    /// <summary>Has a queue served after the request.</summary>
+    /// <summary>Marks a queue to be served after the request.</summary>
     public void Change(Queue queue)
     {
         if (!queue.IsChanged)

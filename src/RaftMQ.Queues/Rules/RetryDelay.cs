@@ -2,17 +2,15 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>How long a message waits after a failure. The delay grows with each one.</summary>
+/// <summary>Exponential backoff: how long a message waits after a failure.</summary>
 internal static class RetryDelay
 {
     /// <summary>
-    /// The delay in milliseconds. Up to a quarter is taken off, by a hash: messages that failed
-    /// together do not come back together.
+    /// The delay in milliseconds. A deterministic jitter subtracts up to a quarter, so that messages that failed together do not
+    /// return together.
     /// </summary>
-    /// <param name="settings">The settings of the queue.</param>
-    /// <param name="queue">Its number.</param>
-    /// <param name="position">The position of the message.</param>
-    /// <param name="failures">Its failures, from 1.</param>
+    /// <param name="queue">The id of the queue.</param>
+    /// <param name="failures">How often the message has failed; at least 1.</param>
     public static long Of(QueueSettings settings, uint queue, ulong position, int failures)
     {
         long delay = settings.RetryDelayMs;

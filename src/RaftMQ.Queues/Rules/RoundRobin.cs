@@ -3,12 +3,12 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// The order in which the consumers of one priority get messages. They stand in a line, as in RabbitMQ. A consumer goes to the
-/// end of the line when it subscribes, when it gets a message, and when it has space again.
+/// The order in which consumers of equal priority get messages. The consumers stand in a line, as in RabbitMQ. A consumer goes to
+/// the end of the line when it subscribes, when it gets a message, and when it becomes free again.
 /// </summary>
 internal static class RoundRobin
 {
-    /// <summary>A subscribed consumer got a message.</summary>
+    /// <summary>Called after a delivery to a subscribed consumer.</summary>
     public static void OnServed(EngineState state, Queue queue, Consumer consumer)
     {
         consumer.Prefetch -= consumer.IsMetered ? 1 : 0;
@@ -24,7 +24,7 @@ internal static class RoundRobin
         }
     }
 
-    /// <summary>A consumer has changed, and may have space again.</summary>
+    /// <summary>Called after a consumer has changed and may be free again.</summary>
     public static void Update(EngineState state, Queue queue, Consumer consumer)
     {
         // A classic queue notices a full consumer only when its turn comes. Until then the consumer keeps its place.

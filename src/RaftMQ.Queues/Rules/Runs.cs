@@ -4,9 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Carries out <see cref="OpenRun"/>, <see cref="EndRun"/> and <see cref="EndSession"/>.
-/// </summary>
+/// <summary>Executes <see cref="OpenRun"/>, <see cref="EndRun"/> and <see cref="EndSession"/>.</summary>
 internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal)
 {
     public RequestResult Execute(in OpenRun open)

@@ -4,9 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Carries out <see cref="Settle"/>. It is never refused: each receipt has its own result.
-/// </summary>
+/// <summary>Executes <see cref="Settle"/>. A settle is never refused: each receipt has its own result.</summary>
 internal sealed class Settling(EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing)
 {
     public RequestResult Execute(in Settle settle)
@@ -28,7 +26,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         return new RequestResult { Settled = new(first, settle.Receipts.Count) };
     }
 
-    /// <summary>What a receipt would lead to.</summary>
+    /// <summary>The result that settling a receipt would have. Changes nothing.</summary>
     public static SettleResult Check(Queue queue, SettleOutcome outcome, Receipt receipt, out StoredMessage stored)
     {
         if (!queue.Messages.TryGet(receipt.Position, out stored))
@@ -36,8 +34,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             return SettleResult.Gone;
         }
 
-        // After its deadline a message has returned already. It can still be taken out of the
-        // queue.
+        // After its deadline a message has already returned. Only outcomes that remove it from the queue are still allowed.
         bool isLate = Holder.IsNobody(stored.Holder)
             && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate

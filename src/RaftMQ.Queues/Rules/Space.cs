@@ -4,8 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Checks whether queues and the cluster have space for a message. A transaction first plans what
-/// it adds and removes.
+/// Checks whether queues and the cluster have space for a message. A transaction first plans the messages that it adds and
+/// removes, and the checks include that plan.
 /// </summary>
 internal sealed class Space(EngineState state)
 {
@@ -30,11 +30,11 @@ internal sealed class Space(EngineState state)
         return bytes;
     }
 
-    /// <summary>Whether a full queue makes a dead letter of the message that it refuses.</summary>
+    /// <summary>Whether the queue, when full, dead-letters the messages that it refuses.</summary>
     public static bool DeadLettersRefused(Queue queue) =>
         queue.Settings is { Overflow: QueueOverflow.RejectAndDeadLetter, DeadLetters: not null };
 
-    /// <summary>Checks whether the limits of a queue admit a message with these lengths of its content and its body.</summary>
+    /// <summary>Checks whether the limits of a queue admit a message with the given content length and body length.</summary>
     public RequestResult CheckQueue(Queue queue, long length, long bodyLength)
     {
         if (queue.IsNative && length > queue.Settings.MaxBytes)
@@ -51,9 +51,9 @@ internal sealed class Space(EngineState state)
     }
 
     /// <summary>Checks the shared limits for a new message.</summary>
-    /// <param name="queues">The queues that get it, all of one virtual host. Without any, no space is needed.</param>
-    /// <param name="bytes">Its length. It is stored once.</param>
-    /// <param name="memoryBytes">What it adds to the state.</param>
+    /// <param name="queues">The target queues, all in one virtual host. If the list is empty, no space is needed.</param>
+    /// <param name="bytes">The length of the message, which is stored only once.</param>
+    /// <param name="memoryBytes">The memory that the message adds to the state.</param>
     public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes) => queues.Count == 0 ? default
         : state.Check(queues[0].Host, Resource.Messages, _plannedInAll.Messages + queues.Count)
             is { Refusal: not Refusal.None } tooMany ? tooMany
@@ -63,10 +63,10 @@ internal sealed class Space(EngineState state)
             memoryBytes + _plannedMemory.Added - _plannedMemory.Freed,
             _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish);
 
-    /// <summary>Checks the shared limits for a message that leaves one queue for others. Only further copies count.</summary>
-    /// <param name="queues">The queues that get it, at least one.</param>
-    /// <param name="message">The message as it was.</param>
-    /// <param name="origin">Its origin in these queues.</param>
+    /// <summary>Checks the shared limits for a message that moves to other queues. Only additional copies count.</summary>
+    /// <param name="queues">The target queues, at least one.</param>
+    /// <param name="message">The message before the move.</param>
+    /// <param name="origin">The origin of the message in the target queues.</param>
     public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin) =>
         queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
@@ -77,10 +77,8 @@ internal sealed class Space(EngineState state)
         queue.ExceededLimit(1, queue.SizeOf(message.Length, message.BodyLength)) == QueueSetting.None;
 
     /// <summary>Counts a message that a transaction will add to a queue, or remove.</summary>
-    /// <param name="queue">The queue.</param>
-    /// <param name="messages">1 or −1. In the types of RabbitMQ, a settled message frees no space of its queue.</param>
-    /// <param name="length">The length of its content.</param>
-    /// <param name="bodyLength">The length of its body.</param>
+    /// <param name="messages">1 or −1. In a classic or quorum queue, a settled message frees no space.</param>
+    /// <param name="length">The length of the message's content.</param>
     /// <param name="countsBody">Whether the bytes also count for the virtual host.</param>
     public void Plan(Queue queue, int messages, long length, long bodyLength, bool countsBody)
     {
@@ -94,7 +92,7 @@ internal sealed class Space(EngineState state)
     public void PlanMemory(long bytes) =>
         _plannedMemory = (_plannedMemory.Added + Math.Max(bytes, 0), _plannedMemory.Freed - Math.Min(bytes, 0));
 
-    /// <summary>Forgets the planned messages. Their memory stays reserved, so that dead letters cannot take it.</summary>
+    /// <summary>Forgets the planned messages. Their memory stays reserved, so that dead letters cannot use it.</summary>
     public void EndPlan()
     {
         _planned.Clear();
@@ -105,8 +103,8 @@ internal sealed class Space(EngineState state)
     public void EndReservation() => _plannedMemory = default;
 
     /// <summary>
-    /// An idle queue gets one message from the next reserve. Otherwise all messages of a retry cycle could wait for memory, and
-    /// no consumer could free any.
+    /// An idle target queue may get one message from the next memory reserve. Otherwise all messages of a retry cycle could be
+    /// waiting for memory, and no consumer could free any.
     /// </summary>
     private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin)
     {

@@ -4,9 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Carries out <see cref="Subscribe"/>, <see cref="SetPrefetch"/> and <see cref="Cancel"/>.
-/// </summary>
+/// <summary>Executes <see cref="Subscribe"/>, <see cref="SetPrefetch"/> and <see cref="Cancel"/>.</summary>
 internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
 {
     public RequestResult Execute(in Subscribe subscribe)
@@ -55,7 +53,8 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, prefetch.Consumer))!;
         if (prefetch.Mode != PrefetchMode.More)
         {
-            (consumer.Prefetch, consumer.IsMetered) = (prefetch.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, prefetch.Mode));
+            (consumer.Prefetch, consumer.IsMetered) =
+                (prefetch.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, prefetch.Mode));
         }
         else if (consumer.IsMetered)
         {
@@ -86,12 +85,9 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     }
 
     /// <summary>
-    /// Has a consumer return its messages when its queue is served. If it returns them already,
-    /// nothing changes.
+    /// Ends a consumer. Its messages return when its queue is served. If the consumer has already ended, the first ending holds.
     /// </summary>
-    /// <param name="consumer">The consumer.</param>
-    /// <param name="ending">How its messages return.</param>
-    /// <param name="withNode">Whether it ends because its node has.</param>
+    /// <param name="withNode">Whether the consumer ends because the run of its node has ended.</param>
     public void End(Consumer consumer, ConsumerEnding ending, bool withNode = false)
     {
         if (consumer.Ending == ConsumerEnding.None)
@@ -117,7 +113,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             : new RequestResult { Refusal = refusal };
     }
 
-    /// <summary>Checks a credit or cancel.</summary>
+    /// <summary>Checks a <see cref="SetPrefetch"/> or a <see cref="Cancel"/>.</summary>
     private RequestResult Check(uint consumer) =>
         new() { Refusal = state.Consumers.Find(Holder.Of(scope.Run, consumer)) is null ? Refusal.NoSuchConsumer : Refusal.None };
 

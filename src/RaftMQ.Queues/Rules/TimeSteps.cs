@@ -4,13 +4,13 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Carries out <see cref="Operations.AdvanceTime"/>: a limited part of what is due, then of the
-/// work that earlier requests left.
+/// Executes <see cref="Operations.AdvanceTime"/>: a bounded part of what is due, then a bounded part of the work that earlier
+/// requests left.
 /// </summary>
 internal sealed class TimeSteps(
     EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal, Cleanup cleanup)
 {
-    /// <summary>The most queues that forget old ids in one step.</summary>
+    /// <summary>The most queues that evict expired deduplication ids in one time step.</summary>
     private const int MaxDrops = 1_000;
 
     public RequestResult Execute()
@@ -22,13 +22,13 @@ internal sealed class TimeSteps(
         return default;
     }
 
-    /// <summary>Gives each virtual host an equal part of half of the work, so that a backlog delays no other one.</summary>
+    /// <summary>Splits half of the budget equally among the virtual hosts, so that one backlog delays no other host.</summary>
     private void Share(VirtualHostState[] hosts, Action<VirtualHostState, int> run)
     {
         int half = state.Limits.WorkPerAdvance / 2;
         for (int i = 0; i < Math.Min(hosts.Length, half); i++)
         {
-            // One dead letter may exceed the part of its virtual host. Then the last ones get nothing, so the order rotates.
+            // One dead letter may exceed the share of its virtual host and starve the last hosts. So the order rotates.
             bool isSpent = i > 0 && scope.Work >= state.Limits.MaxWorkPerEntry;
             scope.AllowDeadLetters(isSpent ? 0 : Math.Max(1, state.Limits.DeadLetterWork / hosts.Length));
             run(hosts[(state.NowMs + i) % hosts.Length], Math.Max(1, half / hosts.Length));
@@ -66,7 +66,7 @@ internal sealed class TimeSteps(
     }
 
     /// <summary>Does what is due in a queue.</summary>
-    /// <returns>The units of work that it took.</returns>
+    /// <returns>The units of work that were used.</returns>
     private int DoDue(Queue queue, int work)
     {
         int done = 0;
@@ -112,7 +112,7 @@ internal sealed class TimeSteps(
         Message message = held.Message;
         if (held.Holder == Holder.Isolated && queue.Consumers.Subscribed == 0)
         {
-            // Takes get isolated messages first, and alone. So it need not wait for anybody.
+            // A receive gets isolated messages first and alone. So without a consumer the message can stay isolated.
             queue.Messages.AddHeld(held.Position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
         }
         else if (held.Holder == Holder.Isolated)
@@ -130,8 +130,7 @@ internal sealed class TimeSteps(
         }
         else
         {
-            // The receipt stays open: the holder may still accept the message while nobody else has
-            // had it.
+            // The receipt stays open: the holder may still accept the message until it is delivered again.
             moves.Fail(queue, held.Position, message.Returned(Message.Flag.Redelivered), delayMs: null);
         }
     }

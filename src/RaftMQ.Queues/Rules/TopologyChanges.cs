@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out the operations on exchanges and bindings.</summary>
+/// <summary>Executes the operations on exchanges and bindings.</summary>
 internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 {
     private Topology Topology => state.Topology;

@@ -4,7 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Carries out <see cref="Transaction"/>.</summary>
+/// <summary>Executes <see cref="Transaction"/>.</summary>
 internal sealed class Transactions(EngineState state, RequestScope scope, Settling settling, Publishing publishing, Space space)
 {
     private readonly HashSet<(uint Queue, ulong Position)> _settled = [];
@@ -28,7 +28,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         int first = scope.Results.Published.Count;
         foreach (Publish publish in transaction.Publishes)
         {
-            // The plan is made again: an earlier publish may have had the same id.
+            // Plan again: an earlier publish of the transaction may have had the same deduplication id.
             publishing.Plan(publish);
             scope.Results.AddPublished(publishing.Store(publish));
         }
@@ -92,8 +92,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         return default;
     }
 
-    /// <summary>Whether all receipts of a settle are valid. Plans the space that it
-    /// frees.</summary>
+    /// <summary>Checks that all receipts of a settle are valid, and plans the space that the settle frees.</summary>
     private bool Check(in Settle settle)
     {
         scope.Work += settle.Receipts.Count * Work.Visit;

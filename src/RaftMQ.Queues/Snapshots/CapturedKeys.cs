@@ -4,9 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>One generation of a <see cref="KeyTable"/> at one moment.</summary>
-/// <param name="ExpiresMs">The log time at which all of them have expired, in milliseconds.</param>
-/// <param name="Records">What is remembered.</param>
-/// <param name="Owners">How many of the keys each virtual host has, in the order of the numbers.</param>
+/// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>
+/// <param name="Owners">How many keys each virtual host has in the generation, sorted by the id of the virtual host.</param>
 internal readonly record struct CapturedKeys(
     long ExpiresMs, CapturedPages<ulong, KeyRecord> Records, (uint VirtualHost, long Keys)[] Owners)
 {

@@ -13,7 +13,7 @@ internal sealed class CapturedState
         Runs = [.. state.Runs.InOrder];
         Consumers = state.Consumers.Capture();
 
-        // Most queues of many have not changed since the last time.
+        // With many queues, most have not changed since the last capture. Reuse their cached captures.
         Queues = [.. state.Queues.InOrder.Concat(state.Queues.Remains).Select(each => each.Captured ??= new CapturedQueue(each))];
         Topology = new TopologyRecord(state);
         RequestKeys = CapturedKeys.Of(state.RequestKeys);

@@ -3,15 +3,15 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
-/// Writes messages as differences to the message before. Neighbours are alike, so nearly all
-/// differences are small, and a message takes about 10 bytes.
+/// Delta encoding: writes each message as the difference to the previous message. Neighbours are alike, so nearly all differences
+/// are small, and a message takes about 10 bytes.
 /// </summary>
 internal struct MessageDifference
 {
     /// <summary>
-    /// The most bytes of a message, in the order of the fields. Sequence numbers and entries of
-    /// neighbours rarely differ by more than 17 billion. <see cref="SnapshotEncoder.MaxBytesOf"/>
-    /// has space for that with each queue.
+    /// The most bytes of a message, summed in the order of the fields. The sequence numbers and log indexes of neighbours rarely
+    /// differ by more than 17 billion. <see cref="SnapshotEncoder.MaxBytesOf"/> reserves space in each queue for a larger
+    /// difference.
     /// </summary>
     public const int MaxBytes = 5 + 5 + 4 + 4 + 6 + 4 + 6 + 4 + 3 + 3;
 
@@ -30,7 +30,7 @@ internal struct MessageDifference
         writer.Number(message.FailuresAndFlags);
         writer.Number(message.TimeToLiveMs + 1 ?? 0);
 
-        // Most messages have no priority, and as many bytes before the body as their neighbour. One bit says so.
+        // Most messages have no priority, and as many bytes before the body as the previous message. One bit marks this case.
         long head = HeadLengthOf(message) - HeadLengthOf(_message);
         int priorities = (message.Priority << PriorityBits) | Position.PriorityOf(position);
         bool isPlain = head == 0 && priorities == 0;
@@ -73,8 +73,8 @@ internal struct MessageDifference
     private static long HeadLengthOf(in Message message) => message.Length - message.BodyLength;
 
     /// <summary>
-    /// In the same entry the content follows that of the message before; in the next entry it often
-    /// has the same offset.
+    /// Within an entry, a message's content follows the content of the previous message. In the next entry, the content often has
+    /// the same offset.
     /// </summary>
     private readonly long ExpectedOffset(ulong entry) => _message.Offset + (entry == _message.Entry ? _message.Length : 0L);
 }

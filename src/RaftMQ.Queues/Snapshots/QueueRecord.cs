@@ -25,10 +25,10 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public bool HadConsumer { get; private init; }
 
-    /// <summary>Whether it is one of <see cref="QueueTable.Remains"/>.</summary>
+    /// <summary>Whether the queue is among the <see cref="QueueTable.Remains"/>.</summary>
     public bool IsDeleted { get; private init; }
 
-    /// <summary>The name of its policy, or empty. It is stored because matching all queues again can take very long.</summary>
+    /// <summary>The name of the policy, or empty. Stored because matching all queues again can take very long.</summary>
     public Utf8Text Policy { get; private init; }
 
     public Utf8Text OperatorPolicy { get; private init; }
@@ -94,7 +94,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public Queue Restore(EngineState state)
     {
-        // The name must not hold on to the memory of the snapshot.
+        // Copy the name, so that it does not keep the snapshot in memory.
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
         var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner)
         {

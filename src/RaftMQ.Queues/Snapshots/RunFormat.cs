@@ -2,7 +2,7 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>Writes runs.</summary>
+/// <summary>The snapshot format of a <see cref="RunInfo"/>.</summary>
 internal static class RunFormat
 {
     public static void Write(PayloadWriter writer, RunInfo run)

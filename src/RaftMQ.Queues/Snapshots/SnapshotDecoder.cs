@@ -4,9 +4,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>
-/// Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds all that is derived.
-/// </summary>
+/// <summary>Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds the derived state.</summary>
 internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, Action<long, EngineLimits>? checkSize)
 {
     private readonly EngineState _state = new();

@@ -5,40 +5,38 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
-/// Writes a captured state in chunks. The layout: format (1 byte); the engine's record; runs,
-/// virtual hosts, exchanges, policies, consumers, queues, bindings and generations of request keys,
-/// each after their number. After the record of a queue come its ready messages, held ones, origins
-/// and ids. The remains of deleted queues follow the other queues.
-/// Users, permissions and tokens are last, if there have ever been any. No record crosses
-/// the end of a chunk.
+/// Writes a captured state in chunks. The layout: the format (1 byte); the engine's record; the counts of the next seven lists;
+/// runs, virtual hosts, policies, exchanges, consumers, queues and bindings; the generations of request keys. The record of a
+/// queue is followed by its ready messages, held messages, origins and deduplication ids. The remains of deleted queues follow
+/// the other queues. Users, permissions and tokens are last, if there have ever been any. No record crosses the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
     public const byte Format = 1;
 
-    // The longest records. A number takes a byte for 7 bits.
+    // The maximum lengths of records. A number takes one byte for each 7 bits.
     private const int MaxHeadBytes = 256;
     private const int MaxAccountHeadBytes = 20;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 64;
     private const int MaxQueueBytes = 396;
 
-    /// <summary>Its names and its settings, without <see cref="Policy.TextBytes"/>.</summary>
+    /// <summary>The names and the settings of a policy, without <see cref="Policy.TextBytes"/>.</summary>
     private const int MaxPolicyBytes = (3 * 256) + 250;
 
-    /// <summary>Its number, its name, its mark of deletion, and a limit for each resource.</summary>
+    /// <summary>The id, the name, the deletion flag, and a limit for each resource.</summary>
     private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count);
 
     /// <summary>The holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
 
-    /// <summary>A key, and the generation and the count of a virtual host that may begin with it.</summary>
+    /// <summary>A key, plus the generation and the count for a virtual host that the key may be the first to need.</summary>
     private const int MaxKeyBytes = 32 + 16 + 8;
 
     private readonly PayloadWriter _writer = new(chunkBytes);
 
     /// <summary>
-    /// The bytes that <see cref="Encode"/> makes of a state if each record is as long as it can be.
+    /// An upper bound for the bytes that <see cref="Encode"/> writes: assumes the maximum length for each record.
     /// </summary>
     public static long MaxBytesOf(EngineState state)
     {
@@ -194,7 +192,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         (ulong last, ulong? group) = (0, null);
         foreach ((ulong position, OriginPages.Reference reference) in queue.Origins.Items())
         {
-            // A length of 0 continues the group of the message before.
+            // A length of 0 continues the group of the previous message.
             ReadOnlyMemory<byte> encoded = reference.Group == group ? default : reference.Origin.Encoded;
             _writer.SignedNumber((long)(position - last));
             _writer.Number(encoded.Length);
@@ -236,6 +234,6 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         }
     }
 
-    /// <summary>Says that a record is complete.</summary>
+    /// <summary>Marks the end of a record.</summary>
     private readonly record struct Step;
 }

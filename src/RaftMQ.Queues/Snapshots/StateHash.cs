@@ -4,17 +4,17 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
-/// The hash of the state: the sum of the hashes of its parts. The hash of a record is that of its
-/// bytes in a snapshot, so a field cannot be in one and missing in the other.
+/// The hash of the state: the sum of the hashes of its parts. A record is hashed in its snapshot encoding, so the hash and the
+/// snapshot always cover the same fields.
 /// </summary>
 internal sealed class StateHash(EngineState state)
 {
     private readonly PayloadWriter _writer = new();
 
-    /// <summary>The hash. Only queues that changed since the last call are hashed.</summary>
+    /// <summary>Returns the hash. Only queues that changed since the last call are hashed.</summary>
     public ulong Update() => OfAllButQueues() + state.Topology.Hash + state.Queues.UpdateHash(Of);
 
-    /// <summary>The same hash, with all queues hashed again.</summary>
+    /// <summary>Like <see cref="Update"/>, but hashes all queues again.</summary>
     public ulong Compute()
     {
         ulong hash = OfAllButQueues() + state.Topology.ComputeHash();

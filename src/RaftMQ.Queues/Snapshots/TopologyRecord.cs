@@ -38,7 +38,7 @@ internal sealed class TopologyRecord(EngineState state)
         },
         reader.SmallNumber());
 
-    /// <summary>Reads a binding. Its queue or exchange was read before.</summary>
+    /// <summary>Reads a binding; null if it is invalid. The source and the target must already be restored.</summary>
     public static Binding? ReadBinding(ref PayloadReader reader, EngineState state)
     {
         uint id = reader.SmallNumber();

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>Leads messages from an exchange to a queue or to another exchange.</summary>
+/// <summary>Routes messages from an exchange to a queue or to another exchange.</summary>
 internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, FieldTable arguments)
 {
     private const int WordsPerWeight = 16;
@@ -12,20 +12,20 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
 
     public Exchange Source => source;
 
-    /// <summary>The queue that gets the messages; null if an exchange does.</summary>
+    /// <summary>The target queue; null if the target is an exchange.</summary>
     public Queue? Queue { get; init; }
 
-    /// <summary>The exchange that gets the messages; null if a queue does.</summary>
+    /// <summary>The target exchange; null if the target is a queue.</summary>
     public Exchange? Exchange { get; init; }
 
     public Utf8Text RoutingKey => routingKey;
 
     public FieldTable Arguments => arguments;
 
-    /// <summary>Whether one of its ends was deleted. Then it routes nothing, and waits to be removed.</summary>
+    /// <summary>Whether the source or the target was deleted. A dead binding routes nothing, and waits to be removed.</summary>
     public bool IsDead => source.IsDeleted || (Queue?.IsDeleted ?? Exchange!.IsDeleted);
 
-    /// <summary>Its fields without the number. Equal bindings have the same ones.</summary>
+    /// <summary>The encoded fields without the id. Equal bindings have the same identity.</summary>
     public Utf8Text Identity
     {
         get
@@ -41,13 +41,15 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         }
     }
 
-    /// <summary>The words of its routing key in the index of a topic exchange; otherwise 0.</summary>
+    /// <summary>For a topic exchange, the number of words in the routing key; otherwise 0.</summary>
     public int Words => source.Settings.Type == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
 
-    /// <summary>How many bindings it counts as. Long topic patterns count more, because removing them takes longer.</summary>
+    /// <summary>
+    /// What the binding counts towards limits. A long topic pattern counts more, because removing it takes longer.
+    /// </summary>
     public int Weight => Math.Max(1, (Words + WordsPerWeight - 1) / WordsPerWeight);
 
-    /// <summary>Its <see cref="Footprint"/>.</summary>
+    /// <summary>The <see cref="Footprint"/> of the binding.</summary>
     public int MemoryBytes => field > 0 ? field : field = Footprint.Binding
         + (Footprint.BindingPart * Operations.Bind.PartsOf(routingKey, arguments))
         + (Footprint.PerEncodedByte * Identity.Bytes.Length);

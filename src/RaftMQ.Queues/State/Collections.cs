@@ -1,16 +1,12 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>
-/// What keeps the tables of the state bounded and their numbers unique, however long clients add and remove things.
-/// </summary>
+/// <summary>Keeps the tables of the state bounded and their ids unique, however long clients add and remove objects.</summary>
 internal static class Collections
 {
-    /// <summary>A table gives its memory back when it has this many slots for each item. The cost is amortised.</summary>
+    /// <summary>A table shrinks when it has this many slots for each item. The cost is amortised.</summary>
     private const int SlotsPerItem = 4;
 
-    /// <summary>
-    /// The first number from <paramref name="next"/> on that is neither 0 nor in use. After 2³² the numbers wrap.
-    /// </summary>
+    /// <summary>The first id from <paramref name="next"/> on that is neither 0 nor in use. Ids wrap after 2³².</summary>
     public static uint FreeId(uint next, Func<uint, bool> isUsed)
     {
         while (next == 0 || isUsed(next))

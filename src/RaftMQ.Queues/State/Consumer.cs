@@ -2,15 +2,13 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>
-/// Somebody who gets messages of one queue. The consumer of a take is cancelled from the beginning.
-/// </summary>
-/// <param name="id">Its id: run &lt;&lt; 32 | number.</param>
-/// <param name="session">The id of its session. The number in it is 0 if it has none.</param>
-/// <param name="since">Counts consumers, to tell which is older.</param>
-/// <param name="queue">The number of its queue.</param>
-/// <param name="priority">Consumers with a higher one are served first.</param>
-/// <param name="isExclusive">Whether it is the only one.</param>
+/// <summary>A consumer of one queue. The consumer of a receive is created as cancelled.</summary>
+/// <param name="id">run &lt;&lt; 32 | id within the run.</param>
+/// <param name="session">The id of the session. The lower 32 bits are 0 if the consumer has no session.</param>
+/// <param name="since">The creation order: an older consumer has a lower value.</param>
+/// <param name="queue">The id of the queue.</param>
+/// <param name="priority">Consumers with a higher priority are served first.</param>
+/// <param name="isExclusive">Whether the queue refuses other consumers.</param>
 internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue, long priority, bool isExclusive)
 {
     private const int RankShift = 48;
@@ -27,16 +25,16 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsExclusive => isExclusive;
 
-    /// <summary>Whose share it counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    /// <summary>The user whose share the consumer counts towards (<see cref="Users.User.TagOf"/>); 0 for no user.</summary>
     public ulong User { get; init; }
 
-    /// <summary>Among consumers of one priority, a lower rank becomes the single active one first.</summary>
+    /// <summary>Among consumers of equal priority, the lowest rank becomes the single active consumer first.</summary>
     public ushort Rank { get; init; }
 
-    /// <summary>Its place in the round robin: among free consumers of one priority, the lowest turn is served next.</summary>
+    /// <summary>The place in the round robin: among free consumers of equal priority, the lowest turn is served next.</summary>
     public ulong Turn { get; set; }
 
-    /// <summary>The most messages that it holds; if <see cref="IsMetered"/>, how many more it gets.</summary>
+    /// <summary>The most messages that the consumer may hold; if <see cref="IsMetered"/>, the remaining deliveries.</summary>
     public int Prefetch { get; set; }
 
     public bool IsMetered { get; set; }
@@ -45,19 +43,19 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public ConsumerEnding Ending { get; set; }
 
-    /// <summary>How many messages it holds; derived.</summary>
+    /// <summary>How many messages the consumer holds; derived.</summary>
     public int Held { get; set; }
 
-    /// <summary>Whether its only message was handed out alone; derived.</summary>
+    /// <summary>Whether the consumer holds a message that was delivered alone; derived.</summary>
     public bool HoldsAlone { get; set; }
 
     /// <summary>
-    /// The log time at which it settled a message last, or began to hold some. It is not
-    /// replicated: after a snapshot is restored, it is the time of the snapshot.
+    /// The log time at which the consumer last settled a message, or began to hold messages. Not replicated: restoring a snapshot
+    /// sets the value to the time of the snapshot.
     /// </summary>
     public long ProgressAtMs { get; set; }
 
-    /// <summary>In which sets of <see cref="QueueConsumers"/> it is; derived.</summary>
+    /// <summary>The sets of <see cref="QueueConsumers"/> that contain the consumer; derived.</summary>
     public ConsumerStates States { get; set; }
 
     /// <summary>Sorts consumers by priority, highest first, and then by rank and age.</summary>
@@ -68,9 +66,7 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsSubscribed => !IsCancelled && Ending == ConsumerEnding.None;
 
-    /// <summary>
-    /// Whether it can get a message, unless another consumer is the single active one.
-    /// </summary>
+    /// <summary>Whether the consumer can get a message. The rule for a single active consumer is checked elsewhere.</summary>
     public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Prefetch && !HoldsAlone;
 
     private ulong Descending => (ulong)priority ^ long.MaxValue;

@@ -1,14 +1,14 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>Why a consumer returns its messages. The numbers are in snapshots.</summary>
+/// <summary>Why a consumer returns its messages. The numbers are part of the snapshot format.</summary>
 internal enum ConsumerEnding : byte
 {
-    /// <summary>It does not.</summary>
+    /// <summary>The consumer has not ended.</summary>
     None,
 
-    /// <summary>It was closed, or its node ended: no failure is counted.</summary>
+    /// <summary>The consumer was closed, or the run of its node ended. No failure is counted.</summary>
     Closed,
 
-    /// <summary>Its client went without closing: each message counts a failure.</summary>
+    /// <summary>The client disconnected without closing. Each message counts a failure.</summary>
     Lost,
 }

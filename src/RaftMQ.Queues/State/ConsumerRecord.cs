@@ -3,17 +3,15 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// What the state has of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are
-/// derived. There may be 50,000, so they are in a collection that is captured at once.
+/// The replicated fields of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are derived. There may be 50,000
+/// consumers, so the records are in a collection that is captured in constant time.
 /// </summary>
-/// <param name="Session">The id of its session.</param>
-/// <param name="Since">Its age.</param>
-/// <param name="User">The tag of its user.</param>
-/// <param name="Priority">Its priority.</param>
-/// <param name="Turn">Its place in the round robin.</param>
-/// <param name="Bits">16 bits each for the credit and the rank, 1 each for exclusive, cancelled and metered, 2 for the
+/// <param name="Since">See <see cref="Consumer.Since"/>.</param>
+/// <param name="User">The tag of the user.</param>
+/// <param name="Turn">The place in the round robin.</param>
+/// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled and metered, 2 for the
 /// ending.</param>
-/// <param name="Queue">The number of its queue. It is wider than needed, because the hash would include padding.</param>
+/// <param name="Queue">The id of the queue. The field is wider than needed, because the hash would include padding.</param>
 internal readonly record struct ConsumerRecord(
     ulong Session, ulong Since, ulong User, long Priority, ulong Turn, ulong Bits, ulong Queue) : IPageValue
 {

@@ -8,9 +8,7 @@ internal sealed class ConsumerTable(EngineMemory memory)
     private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, Identity.Of(Identity.Consumer, 0));
     private readonly Dictionary<ulong, Consumer> _byId = [];
 
-    /// <summary>
-    /// Session and consumer. Ids begin with the run, so the consumers of a run stand together.
-    /// </summary>
+    /// <summary>Pairs of session id and consumer id. Ids begin with the run, so the consumers of a run are adjacent.</summary>
     private readonly PairSet _bySession = new(memory.Indexes);
 
     public int Count => _byId.Count;
@@ -18,7 +16,7 @@ internal sealed class ConsumerTable(EngineMemory memory)
     /// <summary>The sum of the hashes of all consumers.</summary>
     public ulong Hash => _records.Hash;
 
-    /// <summary>The age of the next consumer.</summary>
+    /// <summary>The <see cref="Consumer.Since"/> of the next consumer.</summary>
     public ulong NextSince { get; set; } = 1;
 
     public Consumer? Find(ulong id) => _byId.GetValueOrDefault(id);
@@ -30,7 +28,7 @@ internal sealed class ConsumerTable(EngineMemory memory)
         _bySession.Add(consumer.Session, consumer.Id);
     }
 
-    /// <summary>Puts a change of a consumer into the state.</summary>
+    /// <summary>Writes a changed consumer to the replicated state.</summary>
     public void Update(Consumer consumer) => _records.Replace(consumer.Id, ConsumerRecord.Of(consumer));
 
     public void Remove(Consumer consumer)
@@ -40,9 +38,7 @@ internal sealed class ConsumerTable(EngineMemory memory)
         _bySession.Remove(consumer.Session, consumer.Id);
     }
 
-    /// <summary>
-    /// The consumers of the sessions from <paramref name="first"/> to <paramref name="last"/>.
-    /// </summary>
+    /// <summary>The consumers of the sessions from <paramref name="first"/> to <paramref name="last"/>.</summary>
     public Consumer[] OfSessions(ulong first, ulong last)
     {
         var found = new List<Consumer>();

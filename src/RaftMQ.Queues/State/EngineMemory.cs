@@ -2,7 +2,7 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The pages of all collections of an engine. It keeps about 4 MiB of unused pages at most.</summary>
+/// <summary>The pages of all collections of an engine. At most about 4 MiB of unused pages are pooled.</summary>
 internal sealed class EngineMemory
 {
     private const int MaxFreeItems = 16 * 1024;
@@ -29,7 +29,7 @@ internal sealed class EngineMemory
 
     public PageStore<ulong, KeyRecord> RequestKeys { get; }
 
-    /// <summary>The ids of published messages that the queues remember.</summary>
+    /// <summary>The deduplication ids that the queues remember.</summary>
     public PageStore<ulong, KeyRecord> MessageIds { get; }
 
     public PageStore<ulong, ConsumerRecord> Consumers { get; }

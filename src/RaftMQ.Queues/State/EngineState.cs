@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>The complete state of an engine.</summary>
 internal sealed class EngineState
 {
-    /// <summary>The parts of <see cref="Growth"/>.</summary>
+    /// <summary>The values of <see cref="Growth"/> are fractions with this denominator.</summary>
     private const int Parts = 64;
 
     /// <summary>Above the memory limit, consumers, keys and accounts may each still use the limit divided by this.</summary>
@@ -31,21 +31,18 @@ internal sealed class EngineState
     /// <summary>The index of the last entry.</summary>
     public ulong LastIndex { get; set; }
 
-    /// <summary>
-    /// The log time of the last entry in milliseconds. It is the present for all rules.
-    /// </summary>
+    /// <summary>The log time of the last entry, in milliseconds. All rules use it as the current time.</summary>
     public long NowMs { get; set; }
 
     /// <summary>
-    /// The hash of the payloads of all entries. It covers the contents of messages, which are not
-    /// in the state.
+    /// The hash of the payloads of all entries. The hash covers the contents of messages, which are not in the state.
     /// </summary>
     public ulong LogHash { get; set; }
 
-    /// <summary>What happened to the messages of queues that were deleted.</summary>
+    /// <summary>The sum of the counters of all deleted queues.</summary>
     public QueueCounters Deleted { get; set; }
 
-    /// <summary>The sum of <see cref="Queue.Delivered"/> of these queues. Not replicated.</summary>
+    /// <summary>The sum of <see cref="Queue.Delivered"/> of all deleted queues. Not replicated.</summary>
     public long DeliveredByDeleted { get; set; }
 
     /// <inheritdoc cref="QueueEngine.Unroutable"/>
@@ -65,7 +62,7 @@ internal sealed class EngineState
 
     public PolicyTable Policies { get; }
 
-    /// <summary>Their memory counts for the cluster, and for no virtual host.</summary>
+    /// <summary>The memory of accounts counts for the cluster, and for no virtual host.</summary>
     public Accounts Accounts
     {
         get;
@@ -85,12 +82,12 @@ internal sealed class EngineState
     }
 
     /// <summary>
-    /// The one check of all rules before they grow something: the limit of the virtual host, that of the cluster, and the share
-    /// of the virtual host. It changes nothing.
+    /// The check that every rule makes before it uses more of a resource: the limit of the virtual host, the limit of the
+    /// cluster, and the share of the virtual host. Changes nothing.
     /// </summary>
-    /// <param name="host">The virtual host. One that is being deleted gets nothing.</param>
+    /// <param name="host">A virtual host that is being deleted may not grow.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
-    /// <param name="amount">How much more it needs. 0 or less is never refused, also above a limit.</param>
+    /// <param name="amount">The additional amount. 0 or less is never refused, even above a limit.</param>
     /// <returns>A refusal, or the default.</returns>
     public RequestResult Check(VirtualHostState host, Resource resource, long amount)
     {
@@ -105,16 +102,18 @@ internal sealed class EngineState
             : default;
     }
 
-    /// <summary>Checks that a request may take so many steps of <see cref="Work"/>.</summary>
+    /// <summary>Checks that a request may take the given number of steps of <see cref="Work"/>.</summary>
     public RequestResult CheckWork(long steps) => steps <= Limits.MaxWorkPerRequest ? default
         : new RequestResult { Refusal = Refusal.TooMuchWork, Limit = Limits.MaxWorkPerRequest };
 
-    /// <summary>Checks one more definition of a virtual host, and its memory.</summary>
+    /// <summary>Checks the count and the memory of a new queue, exchange, binding or policy.</summary>
     public RequestResult CheckDefinition(VirtualHostState host, Resource resource, long amount, long bytes) =>
         Check(host, resource, amount) is { Refusal: not Refusal.None } refused ? refused
             : CheckMemory(host, bytes, Growth.Definition);
 
-    /// <summary>Checks that a virtual host may use more memory, and keeps free what <see cref="Growth"/> demands.</summary>
+    /// <summary>
+    /// Checks that a virtual host may use more memory and still has the reserve that <see cref="Growth"/> demands.
+    /// </summary>
     public RequestResult CheckMemory(VirtualHostState host, long bytes, Growth growth)
     {
         long kept = (host.Used(Resource.MemoryBytes) + bytes) * (int)growth / (Parts - (int)growth);
@@ -122,13 +121,12 @@ internal sealed class EngineState
     }
 
     /// <summary>
-    /// Checks the memory for a consumer or a key. Without them nobody could free memory. So a virtual host gets a few of them
-    /// also above its share, and the cluster also above a limit that was lowered.
+    /// Checks the memory for a consumer or a key. Clients need both to free memory. So a virtual host gets a few consumers and
+    /// keys even above its share, and the cluster gets a few even above a limit that was lowered.
     /// </summary>
-    /// <param name="host">The virtual host.</param>
     /// <param name="resource">Consumers or keys.</param>
-    /// <param name="bytesOfEach">Their <see cref="Footprint"/>.</param>
-    /// <param name="bytes">What this one needs.</param>
+    /// <param name="bytesOfEach">The <see cref="Footprint"/> of one consumer or key.</param>
+    /// <param name="bytes">The memory that the new consumer or key needs.</param>
     public RequestResult CheckConsuming(VirtualHostState host, Resource resource, int bytesOfEach, long bytes)
     {
         RequestResult refused = CheckMemory(host, bytes, Growth.Consuming);
@@ -139,16 +137,15 @@ internal sealed class EngineState
     }
 
     /// <summary>Checks memory that belongs to no virtual host yet.</summary>
-    /// <param name="bytes">How much more is needed.</param>
-    /// <param name="bytesOfKind">What the things of this kind use already.</param>
+    /// <param name="bytes">The additional memory.</param>
+    /// <param name="bytesOfKind">The memory that objects of the same kind already use.</param>
     public RequestResult CheckCluster(long bytes, long bytesOfKind) => bytes <= 0 || FitsCluster(bytes, bytesOfKind) ? default
         : Reached(Resource.MemoryBytes, LimitScope.Cluster, Limits.MaxMemoryBytes);
 
     /// <summary>
-    /// Checks one more consumer. Read permission is enough to add consumers, so the users of a virtual host divide its share by
-    /// the same rule.
+    /// Checks the limits for a new consumer. Read permission is enough to add consumers, so the users of a virtual host divide
+    /// its share by the rule that divides the cluster's limit among virtual hosts.
     /// </summary>
-    /// <param name="queue">Its queue.</param>
     /// <param name="user">See <see cref="Consumer.User"/>.</param>
     public RequestResult CheckConsumer(Queue queue, ulong user)
     {

@@ -16,35 +16,36 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
 
     public ExchangeSettings Settings => settings;
 
-    /// <summary>The policy that holds for it. Once the topology has the exchange, use <see cref="Topology.SetPolicy"/>.</summary>
+    /// <summary>
+    /// The policy in force. After the exchange was added to the topology, use <see cref="Topology.SetPolicy"/>.
+    /// </summary>
     public Policy? Policy { get; set; }
 
-    /// <summary>Its alternate exchange: its own, or else that of its policy. Null for none.</summary>
+    /// <summary>The alternate exchange from the settings, or else from the policy; null for none.</summary>
     public Utf8Text? Alternate => settings.NamesAlternate ? settings.Alternate : Policy?.Alternate;
 
-    /// <summary>Finds the bindings that fit a message; derived.</summary>
+    /// <summary>Finds the bindings that match a message; derived.</summary>
     public IBindingIndex Index { get; } = IBindingIndex.For(settings.Type);
 
-    /// <summary>The bindings that lead from it; derived.</summary>
+    /// <summary>The bindings whose source is this exchange; derived.</summary>
     public HashSet<Binding> Outgoing { get; } = [];
 
-    /// <summary>The bindings that lead to it; derived.</summary>
+    /// <summary>The bindings whose target is this exchange; derived.</summary>
     public HashSet<Binding> Incoming { get; } = [];
 
-    /// <summary>The bindings from it and to it, each once.</summary>
+    /// <summary>The outgoing and incoming bindings, each once.</summary>
     public IEnumerable<Binding> Bindings => Outgoing.Concat(Incoming.Where(binding => binding.Source != this));
 
-    /// <summary>Whether it has lost its name, and only waits until its bindings are removed.</summary>
+    /// <summary>Whether the exchange has lost its name, and only waits for the removal of its bindings.</summary>
     public bool IsDeleted { get; set; }
 
-    /// <summary>Its <see cref="Footprint"/>.</summary>
+    /// <summary>The <see cref="Footprint"/> of the exchange.</summary>
     public int MemoryBytes =>
         Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length))
         + settings.Arguments.Encoded.Length;
 
-    /// <param name="writer">Gets the fields.</param>
     /// <param name="isDeleted"><see cref="IsDeleted"/> at the moment of the snapshot.</param>
-    /// <param name="policy"><see cref="Policy"/> at that moment. Nothing else changes.</param>
+    /// <param name="policy"><see cref="Policy"/> at the moment of the snapshot. The other fields never change.</param>
     public void Write(PayloadWriter writer, bool isDeleted, Policy? policy)
     {
         writer.Number(id);

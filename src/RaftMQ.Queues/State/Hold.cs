@@ -3,10 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>A message that is not ready.</summary>
-/// <param name="Message">The message.</param>
-/// <param name="Holder">Who has it; see <see cref="Queues.Holder"/>.</param>
-/// <param name="UntilMs">The log time at which the hold ends, in milliseconds;
-/// <see cref="long.MaxValue"/> for never.</param>
+/// <param name="Holder">See <see cref="Queues.Holder"/>.</param>
+/// <param name="UntilMs">The log time at which the hold ends, in milliseconds; <see cref="long.MaxValue"/> for never.</param>
 internal readonly record struct Hold(Message Message, ulong Holder, long UntilMs) : IPageValue
 {
     public uint Bytes => Message.Length;

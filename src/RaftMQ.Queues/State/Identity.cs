@@ -1,9 +1,6 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>
-/// Tells the hashes of collections and records from each other, so that equal items in two places
-/// do not cancel out.
-/// </summary>
+/// <summary>Hash seeds for collections and records, so that equal items in two places do not cancel out.</summary>
 internal static class Identity
 {
     public const int Ready = 1;
@@ -26,6 +23,6 @@ internal static class Identity
 
     private const int KindBits = 8;
 
-    /// <summary>Never 0.</summary>
+    /// <summary>The seed for a kind of collection or record. Never 0.</summary>
     public static long Of(int kind, uint queue) => ((long)queue << KindBits) | (uint)kind;
 }

@@ -3,8 +3,8 @@ using System.IO.Hashing;
 namespace RaftMQ.Queues.State;
 
 /// <summary>The part of a key's hash that a <see cref="KeyTable"/> works with.</summary>
-/// <param name="Place">Where its record is stored.</param>
-/// <param name="Check">Tells it from another key with the same place.</param>
+/// <param name="Place">The sort key under which the record is stored.</param>
+/// <param name="Check">Distinguishes keys with the same place.</param>
 internal readonly record struct KeyHash(ulong Place, uint Check)
 {
     public static KeyHash Of(ReadOnlySpan<byte> key)

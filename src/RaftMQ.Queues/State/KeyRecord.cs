@@ -4,15 +4,13 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// What is remembered for a key, in 24 bytes. The key itself is not kept, only 96 bits of its hash:
-/// the chance that two of 4 million keys are taken for equal is below 10⁻¹⁵.
+/// What is remembered for a key, in 24 bytes. Only 96 bits of the key's hash are stored, not the key. The chance of a collision
+/// among 4 million keys is below 10⁻¹⁵.
 /// </summary>
 /// <param name="Value">8 bytes of the result; see <see cref="KeyResult"/>.</param>
 /// <param name="SmallValue">4 bytes of the result.</param>
-/// <param name="Check">32 bits of the hash of the key. The other 64 are where the record is
-/// stored.</param>
-/// <param name="ExpiryAndRequest">44 bits for the log time from which the key is new again, 20 for
-/// the <see cref="Request"/>.</param>
+/// <param name="Check">32 bits of the hash of the key. The other 64 bits are <see cref="KeyHash.Place"/>.</param>
+/// <param name="ExpiryAndRequest">44 bits for the log time at which the key expires, 20 bits for <see cref="Request"/>.</param>
 internal readonly record struct KeyRecord(ulong Value, uint SmallValue, uint Check, ulong ExpiryAndRequest) : IPageValue
 {
     private const int HashBits = 15;
@@ -30,12 +28,12 @@ internal readonly record struct KeyRecord(ulong Value, uint SmallValue, uint Che
 
     public long ExpiresMs => (long)(ExpiryAndRequest >> RequestBits);
 
-    /// <summary>What <see cref="RequestOf"/> made of the request.</summary>
+    /// <summary>The fingerprint of the request, from <see cref="RequestOf"/>.</summary>
     public uint Request => (uint)ExpiryAndRequest & ((1 << RequestBits) - 1);
 
     /// <summary>
-    /// The kind of a request and 15 bits of its hash. The kind is exact: the result of one
-    /// operation is never read as that of another, even if a client looks for equal hashes.
+    /// The fingerprint of a request: its kind and 15 bits of its hash. The kind is exact, so a result is never read as the result
+    /// of another operation, even if a client searches for hash collisions.
     /// </summary>
     public static uint RequestOf(OperationKind kind, ulong hash)
     {

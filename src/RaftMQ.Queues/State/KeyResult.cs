@@ -3,8 +3,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The result of a request in 12 bytes. The id of a message has 48 bits for the entry: a million
-/// entries a second fill them in nine years.
+/// The result of a request in 12 bytes. A message id has 48 bits for the log index: enough for nine years at a million entries a
+/// second.
 /// </summary>
 internal readonly record struct KeyResult(ulong Value, uint SmallValue)
 {
@@ -15,8 +15,8 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
         new(published.Id.Entry | ((ulong)Math.Min(published.QueueCount, ushort.MaxValue) << EntryBits), published.Id.Offset);
 
     /// <summary>
-    /// A purge or redrive that must be continued keeps its bound instead of its count, because there is no space for both. So a
-    /// retry can finish the work without touching newer messages.
+    /// An incomplete purge or redrive stores its bound instead of its count, because there is no space for both. With the bound,
+    /// a retry can finish the work without touching newer messages.
     /// </summary>
     public static KeyResult OfOther(in RequestResult result) => result is { Kind: ResultKind.Purged, Purged.IsComplete: false }
         ? new(result.Purged.ContinueBelow, result.Purged.QueueId)

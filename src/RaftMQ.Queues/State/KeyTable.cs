@@ -3,13 +3,12 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// Remembers keys for exactly one window of log time. Keys are in generations by age, each a
-/// quarter of the window long, and a generation is dropped whole: no loop removes keys one by one.
+/// Remembers keys for exactly one window of log time. Keys are grouped by age into generations, each a quarter of the window
+/// long. A generation is evicted whole: no loop removes keys one by one.
 /// </summary>
-/// <param name="store">Where the pages come from. It counts the keys of all tables that share
-/// it.</param>
-/// <param name="identity">Tells its hashes from those of others.</param>
-/// <param name="resource">What its keys count as in their virtual hosts.</param>
+/// <param name="store">Allocates the pages, and counts the keys of all tables that share the store.</param>
+/// <param name="identity">The hash seed; see <see cref="Identity"/>.</param>
+/// <param name="resource">The resource that the keys count towards in their virtual hosts.</param>
 internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity, Resource resource)
 {
     private const int GenerationsPerWindow = 4;
@@ -19,9 +18,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     /// <summary>The generations, the oldest first.</summary>
     public IReadOnlyList<Generation> Generations => _generations;
 
-    /// <summary>
-    /// The log time at which the oldest generation can be dropped, in milliseconds.
-    /// </summary>
+    /// <summary>The log time at which the oldest generation can be dropped, in milliseconds.</summary>
     public long NextDropMs => _generations.Count > 0 ? _generations[0].ExpiresMs : long.MaxValue;
 
     /// <summary>The sum of the hashes of all records and generations.</summary>
@@ -46,7 +43,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     /// <summary>Finds what is remembered for a key.</summary>
     public bool TryGet(KeyHash key, long nowMs, out KeyRecord record)
     {
-        // The newest first: a key that was used again after its window may be there twice.
+        // Search the newest generation first: a key that was reused after its window may be stored twice.
         for (int i = _generations.Count - 1; i >= 0; i--)
         {
             if (_generations[i].Records.TryGet(key.Place, out record) && record.Check == key.Check)
@@ -66,12 +63,9 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
             : Footprint.Key + Footprint.KeyGeneration;
 
     /// <summary>Remembers a key.</summary>
-    /// <param name="host">The virtual host that it counts for.</param>
-    /// <param name="key">The key.</param>
-    /// <param name="result">Its result.</param>
-    /// <param name="request">What <see cref="KeyRecord.RequestOf"/> made of its request.</param>
-    /// <param name="nowMs">The log time.</param>
-    /// <param name="windowMs">How long it is remembered.</param>
+    /// <param name="host">The virtual host that the key counts towards.</param>
+    /// <param name="request">The fingerprint from <see cref="KeyRecord.RequestOf"/>.</param>
+    /// <param name="windowMs">How long the key is remembered.</param>
     public void Put(VirtualHostState host, KeyHash key, KeyResult result, uint request, long nowMs, long windowMs)
     {
         long expires = Math.Min(nowMs + windowMs, Message.MaxTimeMs);
@@ -92,7 +86,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         Count(host, 1);
     }
 
-    /// <summary>Counts keys of the newest generation for a virtual host; also when a snapshot is read.</summary>
+    /// <summary>Counts keys of the newest generation for a virtual host. Also used to restore a snapshot.</summary>
     public void Count(VirtualHostState host, long keys)
     {
         SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;
@@ -102,7 +96,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         host.Count(Resource.MemoryBytes, (keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0));
     }
 
-    /// <summary>Adds a generation; also when a snapshot is read.</summary>
+    /// <summary>Adds a generation. Also used to restore a snapshot.</summary>
     public Generation Begin(long expiresMs)
     {
         var generation = new Generation(expiresMs, new SortedPages<ulong, KeyRecord>(store, identity));
@@ -130,12 +124,10 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     public void Clear() => Drop(long.MaxValue - 1);
 
     /// <summary>Keys of about the same age.</summary>
-    /// <param name="ExpiresMs">The log time at which all of them have expired, in
-    /// milliseconds.</param>
-    /// <param name="Records">What is remembered.</param>
+    /// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>
     internal sealed record Generation(long ExpiresMs, SortedPages<ulong, KeyRecord> Records)
     {
-        /// <summary>How many of the keys each virtual host has, by its number.</summary>
+        /// <summary>How many keys each virtual host has in the generation, by the id of the virtual host.</summary>
         public SortedList<uint, (VirtualHostState Host, long Keys)> Owners { get; } = [];
     }
 }

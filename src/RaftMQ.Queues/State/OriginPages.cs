@@ -3,15 +3,15 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The origins of the messages of a queue, by position. Messages that arrive one after the other with equal origins form a group.
-/// A group shares one object, and its memory counts once. Snapshots keep the groups, so every node counts the same.
+/// The origins of the messages of a queue, by position. Consecutive messages with equal origins form a group. A group shares one
+/// origin object, whose memory counts once. Snapshots keep the groups, so every node counts the same memory.
 /// </summary>
 internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, uint queue)
 {
-    /// <summary>The position of an origin and its length in a snapshot.</summary>
+    /// <summary>The most bytes that the position and the length of an origin take in a snapshot.</summary>
     private const int HeadBytes = 12;
 
-    // Its pages have references, which cannot be hashed as bytes. So it keeps the hash itself.
+    // The pages contain references, which cannot be hashed as bytes. So this class keeps the hash itself.
     private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
     private long _bytes;
     private long _encodedBytes;
@@ -25,7 +25,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
             : new Reference(origin, position));
 
-    /// <summary>Adds a message to a group, or begins one.</summary>
+    /// <summary>Adds a message to a group, or begins a new group.</summary>
     public void Add(ulong position, Reference reference)
     {
         Origin origin = reference.Origin;
@@ -80,8 +80,8 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
         RecordHash.Of(Identity.Of(Identity.Origin, queue), position, origin.Hash);
 
     /// <summary>The origin of one message.</summary>
-    /// <param name="Origin">The object that its group shares.</param>
-    /// <param name="Group">A position at or before the first message of its group, and after all earlier groups.</param>
+    /// <param name="Origin">The object that all messages of the group share.</param>
+    /// <param name="Group">A position at or before the first message of the group, and after all earlier groups.</param>
     internal readonly record struct Reference(Origin Origin, ulong Group) : IPageValue
     {
         public uint Bytes => 0;

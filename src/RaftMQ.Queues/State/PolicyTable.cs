@@ -7,10 +7,10 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     private readonly List<Policy> _policies = [];
 
-    /// <summary>The same policies by virtual host, so that those of others cost a queue nothing; derived.</summary>
+    /// <summary>The policies by virtual host, so that a queue scans only the policies of its own host; derived.</summary>
     private readonly Dictionary<uint, Policy[]> _ofHosts = [];
 
-    /// <summary>The highest priority first, and equal ones by name.</summary>
+    /// <summary>The highest priority first; equal priorities by name.</summary>
     public IReadOnlyList<Policy> InOrder => _policies;
 
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
@@ -20,7 +20,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     public int MaxNameBytes { get; private set; }
 
     /// <summary>
-    /// The first policy and the first operator policy that match a name. It adds its <see cref="Work"/> to the steps.
+    /// The first policy and the first operator policy that match a name. Adds the <see cref="Work"/> to <paramref name="steps"/>.
     /// </summary>
     public static (Policy? Policy, Policy? Operator) Choose(
         Policy[] policies, Targets target, ReadOnlySpan<byte> name, ref long steps)
@@ -37,7 +37,8 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     }
 
     /// <summary>
-    /// Sets the effective settings after a change. A new expiry counts from now, or it would delete an idle queue.
+    /// Sets the policies and the effective settings of a queue. A changed expiry counts from now, because it would otherwise
+    /// delete an idle queue.
     /// </summary>
     public static void Change(Queue queue, Policy? policy, Policy? operatorPolicy, long nowMs)
     {
@@ -47,7 +48,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
     }
 
-    /// <summary>It adds its <see cref="Work"/> to the steps.</summary>
+    /// <summary>The policy of the default exchange. Adds the <see cref="Work"/> to <paramref name="steps"/>.</summary>
     public Policy? OfDefaultExchange(uint virtualHost, ref long steps) =>
         Choose(Of(virtualHost), Targets.Exchanges, name: [], ref steps).Policy;
 
@@ -62,7 +63,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         Array.Find(Of(virtualHost), policy => policy.Name == name && policy.IsOperator == isOperator);
 
     /// <summary>The policy that a snapshot names for a queue or an exchange; null for an empty name.</summary>
-    /// <exception cref="FormatException">There is no such policy.</exception>
+    /// <exception cref="FormatException">The policy does not exist.</exception>
     public Policy? Restore(uint virtualHost, Utf8Text name, bool isOperator) => name.IsEmpty ? null
         : Find(virtualHost, name, isOperator)
             ?? throw new FormatException("the snapshot of the queues is damaged: a policy is missing");
@@ -108,7 +109,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         return steps;
     }
 
-    /// <summary>Gives a new exchange its policy, before the topology gets the exchange.</summary>
+    /// <summary>Gives a new exchange its policy. Call before the exchange is added to the topology.</summary>
     /// <returns>The steps of <see cref="Work"/>.</returns>
     public long Apply(Exchange exchange)
     {

@@ -2,13 +2,13 @@ using RaftMQ.Queues.Snapshots;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>A queue with all that belongs to it.</summary>
+/// <summary>A queue with its settings, messages, consumers and deduplication ids.</summary>
 internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner)
 {
-    /// <summary>How many refused dead letters a queue retries before further ones wait untried, as in RabbitMQ.</summary>
+    /// <summary>While this many dead letters are being retried, further dead letters wait untried, as in RabbitMQ.</summary>
     private const int MaxRetried = 32;
 
-    /// <summary>A quorum queue delivers so many messages of high priority for each normal one.</summary>
+    /// <summary>A quorum queue delivers this many messages of high priority for each message of normal priority.</summary>
     private const int HighPriorityTurns = 2;
 
     public uint Id => id;
@@ -17,78 +17,82 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public VirtualHostState Host { get; } = host;
 
-    /// <summary>The session that has it alone, or 0.</summary>
+    /// <summary>The session that owns an exclusive queue; otherwise 0.</summary>
     public ulong Owner => owner;
 
-    /// <summary>Its type and arguments, with later changes.</summary>
+    /// <summary>The type and the arguments, with later changes.</summary>
     public required QueueDeclaration Declaration { get; set; }
 
-    /// <summary>The settings in force: those declared, and those of its policy; derived.</summary>
+    /// <summary>The effective settings: the declaration merged with the policies; derived.</summary>
     public required QueueSettings Settings { get; set; }
 
-    /// <summary>The policy that holds for it; derived.</summary>
+    /// <summary>The policy in force; derived.</summary>
     public Policy? Policy { get; set; }
 
-    /// <summary>The operator policy that holds for it; derived.</summary>
+    /// <summary>The operator policy in force; derived.</summary>
     public Policy? OperatorPolicy { get; set; }
 
-    /// <summary>The bindings that lead to it; derived.</summary>
+    /// <summary>The bindings whose target is this queue; derived.</summary>
     public HashSet<Binding> Bindings => field ??= [];
 
     public ulong NextSequence { get; set; } = 1;
 
-    /// <summary>The highest <see cref="Consumer.Turn"/> at which a consumer got a message while it had rivals.</summary>
+    /// <summary>
+    /// The highest <see cref="Consumer.Turn"/> that got a message while the queue had several subscribed consumers.
+    /// </summary>
     public ulong LastServed { get; set; }
 
-    /// <summary>The highest <see cref="Consumer.Turn"/> that was given out.</summary>
+    /// <summary>The highest <see cref="Consumer.Turn"/> that was assigned.</summary>
     public ulong LastTurn { get; set; }
 
-    /// <summary>The subscribed consumer that is served if the queue has a single active one; null if none subscribes.</summary>
+    /// <summary>
+    /// The consumer that is served if the queue has a single active consumer; null if no consumer is subscribed.
+    /// </summary>
     public Consumer? Active { get; set; }
 
     /// <summary>
-    /// Until when an auto-delete queue outlives consumers that end with their node, in milliseconds of log time. A client has
-    /// declared the queue again, and may be about to subscribe. 0 if none has since the last subscription.
+    /// Until this log time, in milliseconds, an auto-delete queue survives consumers that end with their node. The reason: a
+    /// client has declared the queue again, and may be about to subscribe. 0 if nobody has declared the queue since the last
+    /// subscription.
     /// </summary>
     public long KeptUntilMs { get; set; }
 
     /// <summary>
-    /// When it was used last, in milliseconds of log time: a declaration, a take, the end of a
-    /// consumer or of the hold of a take, or a change of its expiry.
+    /// The log time of the last use, in milliseconds. A use is a declaration, a receive, the end of a consumer, the end of a
+    /// receive's hold, or a change of the queue's expiry.
     /// </summary>
     public long UsedAtMs { get; set; }
 
     /// <summary>
-    /// When its waiting dead letters are tried again, in milliseconds of log time. 0 means when the queue is served, and
-    /// <see cref="long.MaxValue"/> when their headers come.
+    /// The log time at which the waiting dead letters are retried, in milliseconds. 0 means when the queue is served, and
+    /// <see cref="long.MaxValue"/> means when their headers arrive.
     /// </summary>
     public long DeadLettersDueMs { get; set; }
 
     /// <summary>How many new messages have left a quorum queue, modulo 3. At 2, a normal message has its turn.</summary>
     public byte PriorityTurn { get; set; }
 
-    /// <summary>Whether a consumer has subscribed since it was declared.</summary>
+    /// <summary>Whether a consumer has subscribed since the queue was created.</summary>
     public bool HadConsumer { get; set; }
 
-    /// <summary>How it was captured last, if it has not changed since.</summary>
+    /// <summary>The cached last capture; null if the queue has changed since.</summary>
     public CapturedQueue? Captured { get; set; }
 
-    /// <summary>Its part of the hash of the state, when that was read last.</summary>
+    /// <summary>The queue's part of the state hash, as of the last time that the hash was read.</summary>
     public ulong Hash { get; set; }
 
-    /// <summary>Whether it has not changed since then.</summary>
+    /// <summary>Whether <see cref="Hash"/> is up to date.</summary>
     public bool IsHashed { get; set; }
 
-    /// <summary>Whether it is served after this request.</summary>
+    /// <summary>Whether the queue will be served after the current request.</summary>
     public bool IsChanged { get; set; }
 
-    /// <summary>
-    /// Whether its last consumer has gone in this request, and its settings say that it goes with
-    /// it.
-    /// </summary>
+    /// <summary>Whether an auto-delete queue has lost its last consumer in the current request, and must be deleted.</summary>
     public bool IsAbandoned { get; set; }
 
-    /// <summary>Whether it was deleted. A request may still know it, or it may be among the remains.</summary>
+    /// <summary>
+    /// Whether the queue was deleted. The current request or <see cref="QueueTable.Remains"/> may still refer to it.
+    /// </summary>
     public bool IsDeleted { get; set; }
 
     public QueueCounters Counters { get; set; }
@@ -103,16 +107,16 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>What <see cref="QueueTable"/> has in its indexes for this queue; derived.</summary>
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
-    /// <summary>The ids of published messages.</summary>
+    /// <summary>The deduplication ids of published messages.</summary>
     public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, id), Resource.DeduplicationIds);
 
-    /// <summary>Whether it follows our own rules, and not those of one of RabbitMQ's types.</summary>
+    /// <summary>Whether the queue follows RaftMQ's own rules, not the rules of a classic or quorum queue.</summary>
     public bool IsNative => Settings.Type == QueueType.Native;
 
-    /// <summary>Whether it refuses messages when it is full, instead of giving up older ones.</summary>
+    /// <summary>Whether the queue refuses messages when it is full, instead of evicting older messages.</summary>
     public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
 
-    /// <summary>The messages and bytes that count towards its limits. The types of RabbitMQ count only bodies.</summary>
+    /// <summary>The messages and bytes that count towards the limits. Classic and quorum queues count only body bytes.</summary>
     public (long Messages, long Bytes) Load
     {
         get
@@ -126,7 +130,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
             (count, bytes) = (count + Messages.Isolated, bytes + Messages.BodyBytesOf(Holder.Isolated));
             if (!Rejects)
             {
-                // Delayed messages and dead letters may keep new messages out, but they never push ready ones out.
+                // Delayed messages and dead letters can cause a publish to be refused, but they never evict ready messages.
                 return (count, bytes);
             }
 
@@ -137,7 +141,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         }
     }
 
-    /// <summary>Whether it has to give up ready messages.</summary>
+    /// <summary>Whether the queue is over a limit and must evict ready messages.</summary>
     public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
 
     /// <summary>
@@ -146,44 +150,48 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// </summary>
     public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Prefetch: 0 };
 
-    /// <summary>Whether it refuses a further message of the mean size of those that wait.</summary>
+    /// <summary>Whether the queue would refuse another message of the mean size of the waiting messages.</summary>
     public bool IsFull =>
         Rejects && ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
 
-    /// <summary>Whether it has to drop a parked message. In the types of RabbitMQ, the limits bound those, too.</summary>
+    /// <summary>
+    /// Whether a parked message must be dropped. The length limits of classic and quorum queues also bound parked messages.
+    /// </summary>
     public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked
         || (!IsNative && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
 
-    /// <summary>Whether a message that dies now has to wait behind others.</summary>
+    /// <summary>Whether a message that dies now must wait behind other dead letters.</summary>
     public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
 
     /// <summary><see cref="DeadLettersDueMs"/>, or null if no waiting dead letter may be tried.</summary>
     public long? NextDeadLetterMs => Messages.DeadLetters > 0 && Messages.Retried < MaxRetried ? DeadLettersDueMs : null;
 
-    /// <summary>The time to live for stored messages. The types of RabbitMQ give it only to a message that arrives.</summary>
+    /// <summary>
+    /// The time to live for stored messages. Classic and quorum queues apply theirs only when a message arrives.
+    /// </summary>
     public long? StoredTimeToLiveMs => IsNative ? Settings.TimeToLiveMs : null;
 
-    /// <summary>Whether serving it would change something.</summary>
+    /// <summary>Whether serving the queue would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0
         || (Messages.Isolated > 0 && Consumers.Next(this, idle: true) != 0)
         || (Messages.Ready > 0 && Consumers.Next(this, idle: false) != 0)
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || (Settings.Type == QueueType.Classic && HeadCannotWait);
 
-    /// <summary>Whether the next message has a time to live of 0. It expires unless a consumer takes it on arrival.</summary>
+    /// <summary>Whether the head has a time to live of 0. Such a message expires unless it is delivered on arrival.</summary>
     public bool HeadCannotWait => Messages.Ready > 0 && TryGetHead(out StoredMessage head) && head.Message.TimeToLiveMs == 0;
 
-    /// <summary>What a message of these lengths counts towards <see cref="QueueSettings.MaxBytes"/>.</summary>
+    /// <summary>The bytes that a message with the given lengths counts towards <see cref="QueueSettings.MaxBytes"/>.</summary>
     public long SizeOf(long length, long bodyLength) => IsNative ? length : bodyLength;
 
-    /// <summary>The limit that its <see cref="Load"/> would exceed with so much more, or none.</summary>
+    /// <summary>The limit that <see cref="Load"/> would exceed with the additional messages and bytes, or none.</summary>
     public QueueSetting ExceededLimit(long messages, long bytes) =>
         Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
         : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
         : QueueSetting.None;
 
     /// <summary>
-    /// Finds the ready message that leaves next: the first one, except in a quorum queue. There an older message of normal
-    /// priority has every third turn, and returned messages come before new ones.
+    /// Finds the head: the ready message that leaves next. The head is the first ready message, except in a quorum queue. There
+    /// an older message of normal priority gets every third turn, and returned messages come before new messages.
     /// </summary>
     public bool TryGetHead(out StoredMessage head)
     {
@@ -200,7 +208,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         return found;
     }
 
-    /// <summary>A message leaves its place.</summary>
+    /// <summary>Advances <see cref="PriorityTurn"/> when a message that was never delivered leaves the ready set.</summary>
     public void CountTurn(in StoredMessage stored)
     {
         if (Settings.Type == QueueType.Quorum && stored is { Holder: 0, Message.DeliveryCount: 0 })
@@ -209,24 +217,23 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         }
     }
 
-    /// <summary>Keeps a detached message as a dead letter behind the others.</summary>
+    /// <summary>Adds a detached message to the waiting dead letters.</summary>
     public void AddDeadLetter(ulong position, in Message message, DeathReason reason)
     {
         DeadLettersDueMs = Messages.DeadLetters == 0 ? 0 : DeadLettersDueMs;
         Messages.AddHeld(position, message.DeadOf(reason), Holder.DeadLetter, long.MaxValue);
     }
 
-    /// <summary>Whether it belongs to another session than this one.</summary>
-    /// <param name="run">The run of the session.</param>
-    /// <param name="session">Its number in the run; 0 for no session.</param>
+    /// <summary>Whether the queue is exclusive to a session other than the given session.</summary>
+    /// <param name="session">The id of the session within the run; 0 for no session.</param>
     public bool IsLockedFor(uint run, uint session) => owner != 0 && owner != Holder.Of(run, session);
 
-    /// <summary>The log time at which it is deleted if nobody uses it, in milliseconds.</summary>
+    /// <summary>The log time at which the queue is deleted if nobody uses it, in milliseconds.</summary>
     public long UnusedAtMs => Math.Min(
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedAtMs + Settings.ExpiresUnusedMs : long.MaxValue,
         KeptUntilMs > 0 && Settings.AutoDelete && Consumers.Subscribed == 0 ? KeptUntilMs : long.MaxValue);
 
-    /// <summary>A classic queue of RabbitMQ expires with its unacknowledged messages.</summary>
+    /// <summary>As in RabbitMQ, a classic queue can expire while it has unacknowledged messages.</summary>
     private bool IsInUse => Messages.DeadLetters > 0
         || (Settings.Type == QueueType.Classic ? Consumers.Subscribed : Consumers.Count + Messages.Held) > 0;
 

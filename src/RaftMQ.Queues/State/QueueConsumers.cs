@@ -3,8 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The consumers of a queue in sets by what they can do, all derived. Free and idle ones are sorted by
-/// <see cref="Consumer.TurnOrder"/>, the others by <see cref="Consumer.Order"/>.
+/// The consumers of a queue, in one set for each state; all derived. Free and idle consumers are sorted by
+/// <see cref="Consumer.TurnOrder"/>, the other sets by <see cref="Consumer.Order"/>.
 /// </summary>
 internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 {
@@ -15,14 +15,12 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     private readonly SortedPages<Pair, Member> _ended = new(memory.ConsumerOrders, identity: 0);
     private int _busy;
 
-    /// <summary>
-    /// How many consumers there are, also cancelled ones that still hold messages.
-    /// </summary>
+    /// <summary>The number of consumers, including cancelled consumers that still hold messages.</summary>
     public int Count => (int)_all.Count;
 
     public int Subscribed => (int)_subscribed.Count;
 
-    /// <summary>The ids of all consumers. Change nothing while you read them.</summary>
+    /// <summary>The ids of all consumers. Do not change the consumers during the enumeration.</summary>
     public IEnumerable<ulong> Ids() => _all.Capture().Items().Select(item => item.Value.Id);
 
     /// <summary>A copy of the ids of all consumers.</summary>
@@ -46,7 +44,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         CountIndexes(Count == 0 ? -1 : 0);
     }
 
-    /// <summary>Removes all consumers at once. The caller counts each in its virtual host.</summary>
+    /// <summary>Removes all consumers at once. The caller subtracts each consumer from the usage of the virtual host.</summary>
     public void Clear()
     {
         CountIndexes(Count > 0 ? -1 : 0);
@@ -57,9 +55,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         _ended.Clear();
     }
 
-    /// <summary>
-    /// Puts a consumer into the sets that it belongs to. Call it after each change of the consumer.
-    /// </summary>
+    /// <summary>Moves a consumer into the sets that match its state. Call after each change of the consumer.</summary>
     public void Update(Consumer consumer) => MoveTo(consumer, StatesOf(consumer));
 
     /// <summary>As <see cref="Update(Consumer)"/>, and gives the consumer another place in the round robin.</summary>
@@ -77,8 +73,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     public ulong FirstEnded => FirstOf(_ended);
 
     /// <summary>The consumer that gets the next message, or 0.</summary>
-    /// <param name="queue">Their queue.</param>
-    /// <param name="idle">Whether it must hold nothing.</param>
+    /// <param name="idle">Whether only a consumer that holds nothing qualifies.</param>
     public ulong Next(Queue queue, bool idle)
     {
         if (!queue.Settings.SingleActiveConsumer)
@@ -86,7 +81,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
             return FirstOf(idle ? _idle : _free);
         }
 
-        // The active consumer waits until the one before it has settled its messages.
+        // The active consumer waits until the previous active consumer has settled its messages.
         return queue.Active is { IsFree: true } active && (active.Held == 0 ? _busy == 0 : !idle && _busy == 1) ? active.Id : 0;
     }
 

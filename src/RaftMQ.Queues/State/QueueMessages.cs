@@ -3,8 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The messages of a queue: each is ready or held, under the same position. The indexes of
-/// deadlines and holders are derived from the held ones.
+/// The messages of a queue. Each message is either ready or held, and keeps its position in both states. The indexes by deadline
+/// and by holder are derived from the held messages.
 /// </summary>
 internal sealed class QueueMessages
 {
@@ -16,16 +16,16 @@ internal sealed class QueueMessages
     private readonly SharedBodies _sharedBodies;
     private readonly VirtualHostState _host;
 
-    /// <summary>The number of messages of each holder that is nobody.</summary>
+    /// <summary>Message counts, indexed by the holders <see cref="Holder.Delayed"/> to <see cref="Holder.Retried"/>.</summary>
     private readonly long[] _heldByNobody = new long[Holder.Retried + 1];
 
-    /// <summary>The bytes of their bodies. Place 0 has those of the ready messages.</summary>
+    /// <summary>Body bytes, indexed like <see cref="_heldByNobody"/>. Index 0 is for the ready messages.</summary>
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>The bytes of delayed and isolated messages.</summary>
     private long _waitingHeldBytes;
 
-    /// <summary>The messages between <see cref="CountNew"/> and <see cref="Forget"/>, also one that is detached.</summary>
+    /// <summary>The messages between <see cref="CountNew"/> and <see cref="Forget"/>, including a detached message.</summary>
     private long _counted;
 
     public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
@@ -64,15 +64,17 @@ internal sealed class QueueMessages
     /// <summary>How many messages count towards the limits of the queue.</summary>
     public long Waiting => Ready + Delayed + Isolated;
 
-    /// <summary>The bytes of these messages.</summary>
+    /// <summary>The bytes of the <see cref="Waiting"/> messages.</summary>
     public long WaitingBytes => _ready.Bytes + _waitingHeldBytes;
 
-    /// <summary>How many of its messages have a shared body.</summary>
+    /// <summary>How many messages have a shared body.</summary>
     public long Shared { get; private set; }
 
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash;
 
-    /// <summary>The bytes of the bodies of the messages of a holder that is nobody; 0 stands for the ready ones.</summary>
+    /// <summary>
+    /// The body bytes of a holder from <see cref="Holder.Delayed"/> to <see cref="Holder.Retried"/>; 0 means ready.
+    /// </summary>
     public long BodyBytesOf(ulong holder) => _bodyBytes[holder];
 
     public void AddReady(ulong position, in Message message)
@@ -81,9 +83,6 @@ internal sealed class QueueMessages
         _bodyBytes[0] += message.BodyLength;
     }
 
-    /// <param name="position">The position of the message.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="holder">Who gets it.</param>
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
     public void AddHeld(ulong position, in Message message, ulong holder, long untilMs)
     {
@@ -122,7 +121,7 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>Counts a message that is new in the queue for its virtual host, until <see cref="Forget"/>.</summary>
+    /// <summary>Counts a new message in the usage of the virtual host, until <see cref="Forget"/>.</summary>
     public void CountNew(in Message message) => CountInHost(message, 1);
 
     /// <summary>Remembers how a message came into the queue.</summary>
@@ -131,10 +130,10 @@ internal sealed class QueueMessages
     /// <summary>Adds an origin from a snapshot.</summary>
     public void AddOrigin(ulong position, OriginPages.Reference reference) => _origins.Add(position, reference);
 
-    /// <summary>How a message came into the queue; null if by the name of the queue.</summary>
+    /// <summary>How a message came into the queue; null if it was published by the name of the queue.</summary>
     public Origin? OriginOf(ulong position, in Message message) => message.HasOrigin ? _origins.Find(position) : null;
 
-    /// <summary>Forgets what belongs to a message that has left the queue.</summary>
+    /// <summary>Releases the usage and the origin of a message that has left the queue.</summary>
     public void Forget(ulong position, in Message message)
     {
         CountInHost(message, -1);
@@ -144,7 +143,7 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>Removes all messages at once. None may have a shared body.</summary>
+    /// <summary>Removes all messages at once. No message may have a shared body.</summary>
     public void Clear()
     {
         Invariant.Require(Shared == 0, "shared bodies are released one by one");
@@ -161,7 +160,7 @@ internal sealed class QueueMessages
         (_waitingHeldBytes, _counted) = (0, 0);
     }
 
-    /// <summary>Moves the deadline of a held message that has one.</summary>
+    /// <summary>Moves the deadline of a held message. The message must already have a deadline.</summary>
     public void Extend(in StoredMessage stored, long untilMs)
     {
         _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
@@ -169,7 +168,7 @@ internal sealed class QueueMessages
         _held.Replace(stored.Position, new Hold(stored.Message, stored.Holder, untilMs));
     }
 
-    /// <summary>Finds a message, wherever it is.</summary>
+    /// <summary>Finds a ready or held message.</summary>
     public bool TryGet(ulong position, out StoredMessage stored)
     {
         if (_held.TryGet(position, out Hold hold))
@@ -188,7 +187,8 @@ internal sealed class QueueMessages
     /// <summary>Finds the oldest ready message of the lowest priority.</summary>
     public bool TryGetLeastReady(out StoredMessage stored)
     {
-        // A binary search: from the first position of a priority on, there is a message if one has this priority or a lower one.
+        // Binary search. Lower priorities sort later, so a lookup from the start of priority p finds a message only if some
+        // message has priority p or lower.
         (int low, int high) = (0, TryGetFirstReady(out stored) ? Position.PriorityOf(stored.Position) : 0);
         while (low < high)
         {
@@ -228,8 +228,7 @@ internal sealed class QueueMessages
 
     public CapturedPages<ulong, OriginPages.Reference> CaptureOrigins() => _origins.Capture();
 
-    /// <summary>All messages in the order of their positions. Nothing may change
-    /// meanwhile.</summary>
+    /// <summary>All messages by position. Do not change the queue during the enumeration.</summary>
     public IEnumerable<StoredMessage> InOrder()
     {
         for (ulong from = 0; TryGetFrom(from, out StoredMessage next); from = next.Position + 1)
@@ -238,7 +237,7 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>The messages in one state. Nothing may change meanwhile.</summary>
+    /// <summary>The messages in one state. Do not change the queue during the enumeration.</summary>
     public IEnumerable<StoredMessage> In(MessageState state) => state switch
     {
         MessageState.Delayed => HeldBy(Holder.Retried).Concat(HeldBy(Holder.DeadLetter)).Concat(HeldBy(Holder.Delayed)),
@@ -250,7 +249,7 @@ internal sealed class QueueMessages
     /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash();
 
-    /// <summary>The messages of one holder by position. Nothing may change meanwhile.</summary>
+    /// <summary>The messages of one holder by position. Do not change the queue during the enumeration.</summary>
     public IEnumerable<StoredMessage> HeldBy(ulong holder)
     {
         for (ulong from = 0; TryGetFirstOf(holder, from, out StoredMessage next); from = next.Position + 1)
@@ -267,7 +266,7 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>The messages that a consumer or a take holds.</summary>
+    /// <summary>The messages that a consumer or a receive holds.</summary>
     private IEnumerable<StoredMessage> HeldByOthers()
     {
         for (ulong holder = Holder.Retried + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)

@@ -2,15 +2,13 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>
-/// All queues, with indexes that find those that need attention. The indexes are derived.
-/// </summary>
+/// <summary>All queues, with derived indexes of the queues that need attention.</summary>
 internal sealed class QueueTable(EngineMemory memory)
 {
     private readonly Dictionary<QueueName, Queue> _byName = [];
     private readonly Dictionary<uint, Queue> _byId = [];
 
-    /// <summary>All queues in the order of their creation, for snapshots. Deleted ones are removed many at a time.</summary>
+    /// <summary>All queues in creation order, for snapshots. Deleted queues are removed lazily, many at a time.</summary>
     private readonly List<Queue> _inOrder = [];
 
     private readonly SortedDictionary<uint, Queue> _remains = [];
@@ -27,22 +25,17 @@ internal sealed class QueueTable(EngineMemory memory)
 
     public int Count => _byId.Count;
 
-    /// <summary>
-    /// The bytes of all names together, also of arguments and of dead-letter targets.
-    /// </summary>
+    /// <summary>The total bytes of all queue names, including the names in arguments and dead-letter targets.</summary>
     public long NameBytes { get; private set; }
 
-    /// <summary>Where the search for the number of the next queue begins.</summary>
+    /// <summary>Where the search for the next queue id begins.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>The number that the next new queue gets.</summary>
+    /// <summary>The id that the next new queue gets.</summary>
     public uint FreeId =>
         Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _remains.ContainsKey(each));
 
-    /// <summary>
-    /// The log time at which something is due in a queue, in milliseconds; 0 if a queue has work
-    /// now.
-    /// </summary>
+    /// <summary>The log time at which something is due in a queue, in milliseconds; 0 if a queue has work now.</summary>
     public long NextDueMs => !_withWork.IsEmpty ? 0 : Math.Min(First(_due), First(_oldIds));
 
     public Queue? Find(QueueName name) => _byName.GetValueOrDefault(name);
@@ -50,8 +43,8 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? Find(uint id) => _byId.GetValueOrDefault(id);
 
     /// <summary>
-    /// Deleted queues that still have messages or bindings, in the order of their numbers. Shared bodies and bindings are
-    /// released one by one, and no request may take that long. They count for their virtual host until then.
+    /// Deleted queues that still have messages or bindings, by id. Shared bodies and bindings are released one by one, which
+    /// would take too long for one request. Until they are released, they count for their virtual host.
     /// </summary>
     public IReadOnlyCollection<Queue> Remains => _remains.Values;
 
@@ -64,7 +57,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? FirstOf(VirtualHostState host) =>
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
-    /// <summary>Adds a queue. One that a snapshot marks as deleted goes to the <see cref="Remains"/>.</summary>
+    /// <summary>Adds a queue. A queue that a snapshot marks as deleted goes to the <see cref="Remains"/>.</summary>
     public void Add(Queue queue)
     {
         _changed.Add(queue);
@@ -107,7 +100,7 @@ internal sealed class QueueTable(EngineMemory memory)
         UpdateRemains(queue);
     }
 
-    /// <summary>Call it after a deleted queue has changed. The queue is forgotten when nothing is left.</summary>
+    /// <summary>Call after a deleted queue has changed. Forgets the queue when it has no messages and no bindings left.</summary>
     public void UpdateRemains(Queue queue)
     {
         if (queue.Messages.Count > 0 || queue.Bindings.Count > 0)
@@ -123,7 +116,7 @@ internal sealed class QueueTable(EngineMemory memory)
         CountMemory(queue, -1);
     }
 
-    /// <summary>Gives a queue other settings.</summary>
+    /// <summary>Replaces the declaration of a queue.</summary>
     public void Declare(Queue queue, QueueDeclaration declared)
     {
         CountMemory(queue, -1);
@@ -139,9 +132,7 @@ internal sealed class QueueTable(EngineMemory memory)
         Reindex(queue, new QueueIndexEntry(queue.NextDeadlineMs, queue.Ids.NextDropMs, queue.HasWork, needsHeaders));
     }
 
-    /// <summary>
-    /// The sum of the hashes of all queues. Only those that changed since the last call are hashed.
-    /// </summary>
+    /// <summary>The sum of the hashes of all queues. Only queues that changed since the last call are hashed.</summary>
     public ulong UpdateHash(Func<Queue, ulong> hashOf)
     {
         foreach (Queue queue in _changed)
@@ -169,20 +160,18 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    /// <summary>
-    /// The first exclusive queue whose owner has this id or a higher one; null if there is none.
-    /// </summary>
+    /// <summary>The first exclusive queue whose owner id is at least <paramref name="owner"/>, or null.</summary>
     public Queue? FirstOwnedFrom(ulong owner) =>
         _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
-    /// <summary>The queue of a virtual host with the earliest deadline, if log time has reached it.</summary>
+    /// <summary>The queue of a virtual host with the earliest deadline, if log time has reached that deadline.</summary>
     public Queue? FirstDue(VirtualHostState host, long nowMs) => host.Due is { } due ? FirstUntil(due, nowMs) : null;
 
-    /// <summary>The queue whose ids can be forgotten first, if log time has reached that.</summary>
+    /// <summary>The queue whose deduplication ids can be evicted first, if log time has reached that moment.</summary>
     public Queue? FirstWithOldIds(long nowMs) => FirstUntil(_oldIds, nowMs);
 
     /// <summary>
-    /// The next queue with work in a virtual host after the one that was served last; after the last one, the first.
+    /// The next queue with work in a virtual host, after the queue that was served last. The search wraps around.
     /// </summary>
     public Queue? NextWithWork(VirtualHostState host) =>
         _withWork.TryGetWithin(host.Id, host.ServedLast + 1UL, out Pair pair)
@@ -190,13 +179,13 @@ internal sealed class QueueTable(EngineMemory memory)
             ? _byId[(uint)pair.Second]
             : null;
 
-    /// <summary>The next virtual host after this one in which dead letters wait for their headers, round and round.</summary>
+    /// <summary>The next virtual host in which dead letters wait for their headers. The search wraps around.</summary>
     public uint? NextHostWithoutHeaders(uint after) =>
         _withoutHeaders.TryGetFrom(after + 1UL, 0, out Pair pair) || _withoutHeaders.TryGetFirst(out pair)
             ? (uint)pair.First
             : null;
 
-    /// <summary>The next such queue of a virtual host after this number, round and round.</summary>
+    /// <summary>The next queue of a virtual host in which dead letters wait for their headers. The search wraps around.</summary>
     public Queue? NextWithoutHeaders(uint host, uint after) =>
         _withoutHeaders.TryGetWithin(host, after + 1UL, out Pair pair) || _withoutHeaders.TryGetWithin(host, 0, out pair)
             ? _byId[(uint)pair.Second]
@@ -248,7 +237,9 @@ internal sealed class QueueTable(EngineMemory memory)
         Move(_withWork, before.HasWork ? host : long.MaxValue, now.HasWork ? host : long.MaxValue, queue.Id);
     }
 
-    /// <summary>Changes the key of a queue in an index; <see cref="long.MaxValue"/> stands for not being in it.</summary>
+    /// <summary>
+    /// Changes the key of a queue in an index. <see cref="long.MaxValue"/> means that the queue is not in the index.
+    /// </summary>
     private static void Move(PairSet index, long from, long to, uint queue)
     {
         if (from == to)

@@ -6,8 +6,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>The hash of a record that is not in a collection.</summary>
 internal static class RecordHash
 {
-    /// <param name="identity">Which record it is; see <see cref="Identity"/>.</param>
-    /// <param name="fields">Its fields.</param>
+    /// <param name="identity">The hash seed; see <see cref="Identity"/>.</param>
     public static ulong Of(long identity, params ReadOnlySpan<ulong> fields) =>
         XxHash3.HashToUInt64(MemoryMarshal.AsBytes(fields), identity);
 

@@ -1,16 +1,14 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>
-/// The last run of each node. There are as many as nodes ever were in the cluster.
-/// </summary>
+/// <summary>The last run of each node that has ever been in the cluster.</summary>
 internal sealed class RunTable
 {
     private readonly List<RunInfo> _runs = [];
 
-    /// <summary>The number of the next run.</summary>
+    /// <summary>The id of the next run.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>The runs in the order in which their nodes came first.</summary>
+    /// <summary>The runs, in the order in which their nodes opened their first run.</summary>
     public IReadOnlyList<RunInfo> InOrder => _runs;
 
     public RunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));
@@ -31,7 +29,7 @@ internal sealed class RunTable
         }
     }
 
-    /// <summary>Counts a batch if it is the next one of a live run.</summary>
+    /// <summary>Advances the last batch number of a live run, if <paramref name="batch"/> is the next number.</summary>
     public bool TryAdvance(uint id, ulong batch)
     {
         int index = IndexOf(id);
@@ -46,7 +44,7 @@ internal sealed class RunTable
 
     private int IndexOf(uint id)
     {
-        // A loop without a delegate: this runs for each batch.
+        // A loop without a delegate, because this method is called for each batch.
         for (int i = 0; i < _runs.Count; i++)
         {
             if (_runs[i].Id == id)

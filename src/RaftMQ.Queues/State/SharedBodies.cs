@@ -10,7 +10,7 @@ internal sealed class SharedBodies(PageStore<Pair, SharedBodies.Copies> store)
     private readonly SortedPages<Pair, Copies> _copies = new(store, identity: 0);
 
     /// <summary>Counts a message that enters a queue (1) or leaves it (−1).</summary>
-    /// <returns>Whether it is the first message with this body, or was the last one.</returns>
+    /// <returns>Whether the message is the first with this body, or was the last.</returns>
     public bool Count(in Message message, int sign)
     {
         var body = new Pair(message.Entry, message.Offset);

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.State;
 
 /// <summary>
 /// The exchanges of all virtual hosts, and their bindings. A request removes only a bounded number of bindings. A deleted queue
-/// or exchange with more of them stays without a name. Its bindings are <em>dead</em>, and later entries remove them.
+/// or exchange with more bindings stays without a name. Its bindings are <em>dead</em>, and later entries remove them.
 /// </summary>
 internal sealed class Topology(EngineMemory memory)
 {
@@ -19,10 +19,10 @@ internal sealed class Topology(EngineMemory memory)
         ("amq.match", ExchangeType.Headers),
     ];
 
-    /// <summary>The most bytes of the number of a binding in a snapshot.</summary>
+    /// <summary>The most bytes that the id of a binding takes in a snapshot.</summary>
     private const int NumberBytes = 5;
 
-    /// <summary>The <see cref="Footprint"/> of the bindings that one request removes: about 5,000 ordinary ones.</summary>
+    /// <summary>The most <see cref="Footprint"/> of bindings that one request removes: about 5,000 ordinary bindings.</summary>
     private const int RemovalBudgetBytes = 4 * 1024 * 1024;
 
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
@@ -34,22 +34,22 @@ internal sealed class Topology(EngineMemory memory)
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
     private long _removedBytes;
 
-    /// <summary>Whether this request may remove more bindings.</summary>
+    /// <summary>Whether the current request may remove more bindings.</summary>
     public bool MayRemove => _removedBytes < RemovalBudgetBytes;
 
     /// <summary>The first deleted exchange that still has dead bindings, or null.</summary>
     public Exchange? FirstDeleted => _deleted.Count == 0 ? null : _deleted.Values.First();
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>Sorted by id.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>Sorted by id.</summary>
     public IReadOnlyCollection<Binding> Bindings => _bindings.Values;
 
-    /// <summary>Where the search for the number of the next exchange begins.</summary>
+    /// <summary>Where the search for the next exchange id begins.</summary>
     public uint NextExchange { get; set; } = 1;
 
-    /// <summary>Where the search for the number of the next binding begins.</summary>
+    /// <summary>Where the search for the next binding id begins.</summary>
     public uint NextBinding { get; set; } = 1;
 
     /// <summary>Rises with each change.</summary>
@@ -58,20 +58,20 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The sum of the hashes of all exchanges and bindings.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>The most bytes of all of them in a snapshot.</summary>
+    /// <summary>The most bytes that all exchanges and bindings take in a snapshot.</summary>
     public long EncodedBytes { get; private set; }
 
-    /// <summary>The steps of <see cref="Queues.Work"/> of all changes in this process. Only differences mean something.</summary>
+    /// <summary>The steps of <see cref="Queues.Work"/> of all changes in this process. Only differences are meaningful.</summary>
     public long Work { get; private set; }
 
-    /// <summary>Whether an exchange of this name exists from the beginning.</summary>
+    /// <summary>Whether the name is reserved for predefined exchanges.</summary>
     public static bool IsPredefined(Utf8Text exchange) => exchange.IsEmpty || exchange.Bytes.Span.StartsWith("amq."u8);
 
     public Exchange? Find(uint virtualHost, Utf8Text name) => _byName.GetValueOrDefault((virtualHost, name));
 
     public Exchange? Find(uint id) => _exchanges.GetValueOrDefault(id);
 
-    /// <summary>An equal binding, or null.</summary>
+    /// <summary>The binding with the given <see cref="Binding.Identity"/>, or null.</summary>
     public Binding? Find(Utf8Text identity) => _byIdentity.GetValueOrDefault(identity);
 
     /// <summary>The oldest exchange of a virtual host, or null.</summary>
@@ -82,10 +82,10 @@ internal sealed class Topology(EngineMemory memory)
     public Binding? FirstBindingOf(VirtualHostState host) =>
         _bindingsByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
-    /// <summary>The number that the next new exchange gets.</summary>
+    /// <summary>The id that the next new exchange gets.</summary>
     public uint FreeExchange => Collections.FreeId(NextExchange, _exchanges.ContainsKey);
 
-    /// <summary>The number that the next new binding gets.</summary>
+    /// <summary>The id that the next new binding gets.</summary>
     public uint FreeBinding => Collections.FreeId(NextBinding, _bindings.ContainsKey);
 
     /// <summary>Adds the predefined exchanges of a new virtual host.</summary>
@@ -126,9 +126,7 @@ internal sealed class Topology(EngineMemory memory)
         Count(binding, 1);
     }
 
-    /// <summary>
-    /// Removes a binding, and then its exchange if that is deleted with its last one.
-    /// </summary>
+    /// <summary>Removes a binding. Also deletes an auto-delete source exchange that has lost its last binding.</summary>
     public void Remove(Binding binding)
     {
         Unlink(binding);
@@ -138,7 +136,9 @@ internal sealed class Topology(EngineMemory memory)
         }
     }
 
-    /// <summary>Call it when a policy has changed, so that no cached route is used. The default exchange may have it.</summary>
+    /// <summary>
+    /// Invalidates the route cache. Call after a policy has changed: the policy may apply to the default exchange.
+    /// </summary>
     public void ForgetRoutes() => Version++;
 
     /// <summary>Gives an exchange another policy.</summary>
@@ -171,7 +171,7 @@ internal sealed class Topology(EngineMemory memory)
         }
     }
 
-    /// <summary>Deletes an exchange with its bindings, and other exchanges that lose their last binding.</summary>
+    /// <summary>Deletes an exchange with its bindings, and the auto-delete exchanges that lose their last binding.</summary>
     public void Remove(Exchange exchange)
     {
         var waiting = new Queue<Exchange>([exchange]);
@@ -226,13 +226,13 @@ internal sealed class Topology(EngineMemory memory)
 
     private static bool IsUnused(Exchange exchange) => exchange.Settings.AutoDelete && exchange.Outgoing.Count == 0;
 
-    /// <summary>The bindings in the order of their numbers; null if they exceed the budget, and so stay as dead ones.</summary>
+    /// <summary>The bindings sorted by id; null if they exceed the budget and must stay as dead bindings.</summary>
     private Binding[]? AllOrNone(IEnumerable<Binding> bindings)
     {
         long bytes = _removedBytes;
         if (bindings.Any(binding => (bytes += binding.MemoryBytes) > RemovalBudgetBytes))
         {
-            // The cached routes may lead through them.
+            // Cached routes may lead through the dead bindings.
             Version++;
             return null;
         }
@@ -240,7 +240,7 @@ internal sealed class Topology(EngineMemory memory)
         return [.. bindings.OrderBy(binding => binding.Id)];
     }
 
-    /// <summary>A binding may have gone with an exchange that lost another one.</summary>
+    /// <summary>The binding may already be gone: removing an earlier binding can delete an auto-delete exchange.</summary>
     private void RemoveIfThere(Binding binding)
     {
         if (_bindings.ContainsKey(binding.Id))

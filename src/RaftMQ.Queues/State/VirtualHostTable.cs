@@ -2,10 +2,10 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The virtual hosts, and what all of them use together. The default one, /, always exists.</summary>
+/// <summary>The virtual hosts and their total usage. The default virtual host, /, always exists.</summary>
 internal sealed class VirtualHostTable
 {
-    /// <summary>The most beside the default one.</summary>
+    /// <summary>The most virtual hosts, not counting the default virtual host.</summary>
     public const int MaxHosts = 1_000;
 
     private readonly Dictionary<uint, VirtualHostState> _byId = [];
@@ -13,32 +13,32 @@ internal sealed class VirtualHostTable
     private readonly SortedSet<uint> _deleted = [];
     private readonly long[] _used = new long[ResourceRow.All.Count + 1];
 
-    /// <summary>A change makes a new array, so that other threads can read the old one.</summary>
+    /// <summary>Copied on write, so that other threads can read the old array.</summary>
     private VirtualHostInfo[] _all = [];
 
     public VirtualHostTable() => Default = Set(new VirtualHostInfo(0, Utf8Text.Of("/")));
 
     public VirtualHostState Default { get; }
 
-    /// <summary>Where the search for the number of the next virtual host begins.</summary>
+    /// <summary>Where the search for the next virtual host id begins.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>In the order of their numbers, also those that are being deleted.</summary>
+    /// <summary>Sorted by id. Includes the virtual hosts that are being deleted.</summary>
     public IReadOnlyList<VirtualHostInfo> All => _all;
 
-    /// <summary>The same virtual hosts with their state.</summary>
+    /// <summary>The state of each virtual host in <see cref="All"/>.</summary>
     public IEnumerable<VirtualHostState> States => _all.Select(info => _byId[info.Id]);
 
-    /// <summary>The one with the lowest number among those that are being deleted, or null.</summary>
+    /// <summary>The virtual host with the lowest id that is being deleted, or null.</summary>
     public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byId[_deleted.Min];
 
     /// <summary>How much of a resource the whole cluster uses.</summary>
     public long Used(Resource resource) => _used[(int)resource];
 
-    /// <summary>Counts something that belongs to no virtual host. A negative amount frees it.</summary>
+    /// <summary>Counts usage that belongs to no virtual host. A negative amount frees the resource.</summary>
     public void CountForCluster(Resource resource, long amount) => _used[(int)resource] += amount;
 
-    /// <summary>Whether there is such a virtual host, and it is not being deleted.</summary>
+    /// <summary>Whether the virtual host exists and is not being deleted.</summary>
     public bool Exists(uint id) => Find(id) is { Info.IsDeleted: false };
 
     public VirtualHostState? Find(uint id) => id == 0 ? Default : _byId.GetValueOrDefault(id);
@@ -46,13 +46,13 @@ internal sealed class VirtualHostTable
     public VirtualHostState? Find(Utf8Text name) => _byName.GetValueOrDefault(name);
 
     /// <summary>
-    /// Keys and the remains of queues can outlive their virtual host. They still count for the cluster, so they get an object
-    /// that is in no list.
+    /// Keys and the remains of queues can outlive their virtual host. They still count for the cluster, so they get a placeholder
+    /// that is not in the table.
     /// </summary>
     public VirtualHostState FindOrDeleted(uint id) =>
         Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, _used);
 
-    /// <summary>Adds a virtual host after all others, or changes the one with this number.</summary>
+    /// <summary>Appends a virtual host, or updates the virtual host with the same id.</summary>
     public VirtualHostState Set(VirtualHostInfo info)
     {
         if (_byId.TryGetValue(info.Id, out VirtualHostState? host))
@@ -84,7 +84,7 @@ internal sealed class VirtualHostTable
 }
 
 /// <summary>A virtual host and what it uses. The usage is derived: each collection counts what it adds and removes.</summary>
-/// <param name="info">Its name and limits.</param>
+/// <param name="info">The name and the limits.</param>
 /// <param name="usedByCluster">The usage of all virtual hosts, by resource.</param>
 internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluster)
 {
@@ -95,10 +95,10 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 
     public uint Id { get; } = info.Id;
 
-    /// <summary>Its queue that <see cref="Operations.AdvanceTime"/> served last.</summary>
+    /// <summary>The id of the queue that <see cref="Operations.AdvanceTime"/> served last in this virtual host.</summary>
     public uint ServedLast { get; set; }
 
-    /// <summary>When something is due in each of its queues, and the number of the queue; derived.</summary>
+    /// <summary>Pairs of due time and queue id, for the queues of this virtual host; derived.</summary>
     public PairSet? Due { get; set; }
 
     public long Used(Resource resource) => _used[(int)resource];
@@ -106,10 +106,10 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     /// <param name="user">See <see cref="Users.User.TagOf"/>.</param>
     public int ConsumersOf(ulong user) => _consumersByUser.GetValueOrDefault(user);
 
-    /// <summary>The consumers of each user who has some, by the tag of the user.</summary>
+    /// <summary>The number of consumers by user tag. Users without consumers are left out.</summary>
     public IReadOnlyDictionary<ulong, int> ConsumersByUser => _consumersByUser;
 
-    /// <summary>Counts something for this virtual host and for the cluster. A negative amount frees it.</summary>
+    /// <summary>Counts usage for this virtual host and for the cluster. A negative amount frees the resource.</summary>
     public void Count(Resource resource, long amount)
     {
         _used[(int)resource] += amount;
