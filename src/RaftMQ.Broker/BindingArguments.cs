@@ -3,10 +3,10 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The arguments of a binding as the clients of RabbitMQ write them.</summary>
+/// <summary>The arguments of a binding, as RabbitMQ clients write them.</summary>
 public static class BindingArguments
 {
-    /// <summary>Why RabbitMQ refuses a binding for which the x-match is wrong.</summary>
+    /// <summary>The error text for a binding with an invalid <c>x-match</c>.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";
 
     /// <summary>Sorts the arguments by name. The engine compares bytes, and clients write a table in any order.</summary>
@@ -19,7 +19,7 @@ public static class BindingArguments
         return bind with { Arguments = FieldTable.Join(fields.Order(byName)) };
     }
 
-    /// <summary>Whether a new binding has an <c>x-match</c> that a headers exchange refuses. Only then ask the state.</summary>
+    /// <summary>Whether a binding has an <c>x-match</c> that a headers exchange refuses. This check needs no read.</summary>
     internal static bool HasInvalidMatch(in Binding bind) => QueueArguments.Find(bind.Arguments, "x-match") is { } match
         && match.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x");
 

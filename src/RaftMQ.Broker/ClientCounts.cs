@@ -3,9 +3,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Broker;
 
-/// <summary>
-/// What the AMQP clients of this node use, by user and by virtual host: connections and channels. Any thread may use it.
-/// </summary>
+/// <summary>Counts the AMQP connections and channels of this node, by user and by virtual host. Thread-safe.</summary>
 public sealed class ClientCounts
 {
     private readonly Lock _gate = new();
@@ -13,13 +11,13 @@ public sealed class ClientCounts
     private readonly Dictionary<(Resource Resource, uint VirtualHost), long> _ofHosts = [];
     private readonly Dictionary<Resource, long> _ofNode = [];
 
-    /// <summary>The limit of this node for each resource that it counts. The virtual hosts share it.</summary>
+    /// <summary>This node's limit for each counted resource. The virtual hosts share each limit.</summary>
     public ConcurrentDictionary<Resource, long> Limits { get; } = [];
 
     /// <summary>Asks all other nodes, and sums their counts. A node that does not respond in time counts as empty.</summary>
     public Func<ClientKey, Task<ClientUse>> AskOtherNodes { get; set; } = _ => Task.FromResult(default(ClientUse));
 
-    /// <summary>Counts something. A negative amount frees it.</summary>
+    /// <summary>Adds an amount to the counts of a key. A negative amount frees the resource.</summary>
     /// <returns>The counts on this node afterwards.</returns>
     public ClientUse Add(ClientKey key, long amount)
     {
@@ -37,7 +35,7 @@ public sealed class ClientCounts
     /// <summary>The counts on all nodes that respond.</summary>
     public async Task<ClientUse> InClusterAsync(ClientKey key) => OnThisNode(key).Plus(await AskOtherNodes(key));
 
-    /// <summary>What each virtual host uses of a resource on this node. One that uses nothing is left out.</summary>
+    /// <summary>How much of a resource each virtual host uses on this node. Virtual hosts that use none are left out.</summary>
     public (uint VirtualHost, long Used)[] OfVirtualHosts(Resource resource)
     {
         lock (_gate)
@@ -59,22 +57,21 @@ public sealed class ClientCounts
     }
 }
 
-/// <summary>What a client uses, and whose client it is.</summary>
+/// <summary>Identifies what is counted: a resource, and the virtual host and user of the client.</summary>
 /// <param name="Resource">Connections or channels.</param>
-/// <param name="VirtualHost">The number of its virtual host.</param>
-/// <param name="User">The name of its user.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct ClientKey(Resource Resource, uint VirtualHost, string User);
 
 /// <summary>The counts for a <see cref="ClientKey"/>.</summary>
-/// <param name="OfUser">Of the user, in all virtual hosts.</param>
-/// <param name="OfVirtualHost">Of all users in the virtual host.</param>
-/// <param name="OfAll">Of all clients.</param>
+/// <param name="OfUser">The count of the user, in all virtual hosts.</param>
+/// <param name="OfVirtualHost">The count of the virtual host, for all users.</param>
+/// <param name="OfAll">The count of all clients.</param>
 public readonly record struct ClientUse(long OfUser, long OfVirtualHost, long OfAll)
 {
-    /// <summary>The sums with the counts of another node.</summary>
+    /// <summary>Adds the counts of another node.</summary>
     public ClientUse Plus(ClientUse other) =>
         new(OfUser + other.OfUser, OfVirtualHost + other.OfVirtualHost, OfAll + other.OfAll);
 
-    /// <summary>Whether the virtual host is within its share of a limit of all clients.</summary>
+    /// <summary>Whether the virtual host is within its share of a limit that all clients share.</summary>
     public bool IsWithinShareOf(long limit) => OfVirtualHost <= SharedLimit.ShareOf(limit, OfAll - OfVirtualHost);
 }

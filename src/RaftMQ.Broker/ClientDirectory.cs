@@ -14,75 +14,73 @@ public sealed class ClientDirectory
     /// <summary>All clients, in the order of their names.</summary>
     public IReadOnlyList<IListedClient> All => [.. _clients.Values.OrderBy(client => client.Name, StringComparer.Ordinal)];
 
-    /// <summary>What they use.</summary>
+    /// <summary>The connections and channels of the clients, by user and by virtual host.</summary>
     public ClientCounts Counts { get; } = new();
 
     /// <summary>The number of clients.</summary>
     public int Count => _clients.Count;
 
-    /// <summary>A client has connected.</summary>
+    /// <summary>Lists a client that has connected.</summary>
     public void Add(IListedClient client) => _clients[client.Name] = client;
 
-    /// <summary>A client has gone.</summary>
+    /// <summary>Removes a client that has disconnected.</summary>
     public void Remove(IListedClient client) => _clients.TryRemove(KeyValuePair.Create(client.Name, client));
 
-    /// <summary>A client, or null if there is none of this name.</summary>
+    /// <summary>The client with this name, or null.</summary>
     public IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
 }
 
 /// <summary>A client that keeps a connection.</summary>
 public interface IListedClient
 {
-    /// <summary>Its address and ours, for example
-    /// <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
+    /// <summary>The remote and the local address, for example <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
     string Name { get; }
 
-    /// <summary>The number of its session. No process uses one twice.</summary>
+    /// <summary>The id of the client's session. No other open session of this node has the same id.</summary>
     uint Session { get; }
 
-    /// <summary>Who it is.</summary>
+    /// <summary>The client's user and its current rights.</summary>
     Caller Caller { get; }
 
-    /// <summary>The SASL mechanism of its login.</summary>
+    /// <summary>The SASL mechanism of the login.</summary>
     string Mechanism { get; }
 
-    /// <summary>Whether its connection has TLS.</summary>
+    /// <summary>Whether the connection uses TLS.</summary>
     bool IsEncrypted { get; }
 
-    /// <summary>Its own address.</summary>
+    /// <summary>The client's address.</summary>
     IPEndPoint Remote { get; }
 
-    /// <summary>The address that it has connected to.</summary>
+    /// <summary>The address of this node that the client has connected to.</summary>
     IPEndPoint Local { get; }
 
-    /// <summary>The virtual host that it uses.</summary>
+    /// <summary>The virtual host that the client has opened.</summary>
     VirtualHostInfo VirtualHost { get; }
 
-    /// <summary>When it connected.</summary>
+    /// <summary>When the client connected.</summary>
     DateTimeOffset ConnectedAt { get; }
 
-    /// <summary>What it says about itself.</summary>
+    /// <summary>The client properties from the AMQP handshake.</summary>
     FieldTable Properties { get; }
 
-    /// <summary>How often it says that it is alive, in seconds; 0 for never.</summary>
+    /// <summary>The heartbeat interval in seconds; 0 for no heartbeats.</summary>
     int HeartbeatSeconds { get; }
 
     /// <summary>The largest frame in bytes.</summary>
     int MaxFrameBytes { get; }
 
-    /// <summary>The numbers of its channels.</summary>
+    /// <summary>The numbers of the open channels.</summary>
     IReadOnlyList<int> Channels { get; }
 
-    /// <summary>Whether it has published with neither a confirm nor a transaction.</summary>
+    /// <summary>Whether the client has published with neither a confirm nor a transaction.</summary>
     bool PublishesWithoutConfirms { get; }
 
     /// <summary>Closes the connection.</summary>
-    /// <param name="reason">What the client is told.</param>
+    /// <param name="reason">The text that the client receives.</param>
     void Close(string reason);
 
-    /// <summary>Closes one of its channels.</summary>
-    /// <param name="number">The number of the channel.</param>
-    /// <param name="reason">What the client is told.</param>
-    /// <returns>False if it has no such channel.</returns>
+    /// <summary>Closes one channel.</summary>
+    /// <param name="reason">The text that the client receives.</param>
+    /// <returns>False if the channel does not exist.</returns>
     bool CloseChannel(int number, string reason);
 }

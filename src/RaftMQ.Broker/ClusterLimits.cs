@@ -3,12 +3,10 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Broker;
 
-/// <summary>
-/// The limits of a cluster that people may change. The engine has more, for its own work.
-/// </summary>
+/// <summary>The cluster limits that users may change. The engine has more limits, which are internal.</summary>
 public static class ClusterLimits
 {
-    /// <summary>These limits, in the order of the documentation.</summary>
+    /// <summary>The changeable limits, in the order of the documentation.</summary>
     public static IReadOnlyList<EngineLimit> All { get; } =
     [
         EngineLimit.MaxQueues, EngineLimit.MaxMessageBytes, EngineLimit.MaxMessages, EngineLimit.MaxBytes,
@@ -27,8 +25,7 @@ public static class ClusterLimits
     /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => new(1, EngineLimits.RangeOf(limit).Max);
 
-    /// <summary>What is wrong with the value of <see cref="EngineLimits.MaxBytes"/>, or
-    /// null.</summary>
+    /// <summary>Why <see cref="EngineLimits.MaxBytes"/> is invalid; null if it is valid.</summary>
     public static string? CheckMaxBytes(EngineLimits limits) => limits.MaxBytes >= limits.MaxMessageBytes ? null
         : $"{limits.MaxBytes} is too small for one message of limits.maxMessageBytes, {limits.MaxMessageBytes}";
 }

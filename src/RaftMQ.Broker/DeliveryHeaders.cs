@@ -5,22 +5,22 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// The headers of a message as RabbitMQ gives them to a consumer: with its failures and the queues that gave it up, without BCC,
-/// and with a negative delay if that is over.
+/// Builds the headers of a delivery as RabbitMQ does: adds the delivery count and the dead-letter history (<c>x-death</c>),
+/// removes BCC, and negates <c>x-delay</c> after the delay has passed.
 /// </summary>
 public static class DeliveryHeaders
 {
     /// <summary>The most bytes of CC and BCC that the entries of x-death repeat. The properties must fit into a frame.</summary>
     private const int MaxRepeatedKeyBytes = 32 * 1024;
 
-    /// <summary>Whether <see cref="Of"/> may differ from the published headers. It decodes nothing.</summary>
+    /// <summary>Whether <see cref="Of"/> may differ from the published headers. This check decodes nothing.</summary>
     public static bool MayChange(Origin? origin, int failures) =>
         failures > 0 || origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
 
-    /// <summary>The headers for a consumer. Ours replace published ones of the same name.</summary>
+    /// <summary>The headers for a consumer. Headers that the broker adds replace published headers of the same name.</summary>
     /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
-    /// <param name="origin">How it came into its queue.</param>
-    /// <param name="failures">How often it has failed there.</param>
+    /// <param name="origin">How the message came into its queue.</param>
+    /// <param name="failures">How many deliveries from this queue have failed.</param>
     public static FieldTable Of(MessageProperties published, Origin? origin, int failures)
     {
         FieldTable own = published.Headers ?? default;
@@ -41,13 +41,13 @@ public static class DeliveryHeaders
             RoutingHeaders.IsHidden(header) || ours.Exists(other => other.Name.Span.SequenceEqual(header.Name.Span)));
         FieldTable valid = FieldTable.Join([.. origin is { WasDelayed: true } ? kept.Select(NegateDelay) : kept, .. ours]);
 
-        // The consumer may know types that we cannot read.
+        // Keep the tail that this node cannot parse: the consumer may know its field types.
         return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
     }
 
     /// <summary>
-    /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would wait again when a client publishes a copy. A
-    /// number of 32 bits keeps its type.
+    /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would be delayed again when a client publishes a copy. A
+    /// 32-bit integer keeps its type.
     /// </summary>
     private static Field NegateDelay(Field header)
     {
@@ -77,7 +77,9 @@ public static class DeliveryHeaders
         return FieldTable.Of(expiration is null ? fields : [.. fields, new("original-expiration", expiration)]);
     }
 
-    /// <summary>RabbitMQ removes the first occurrence of each key of BCC, even if that is not the one in BCC.</summary>
+    /// <summary>
+    /// RabbitMQ removes the first occurrence of each BCC key, even if that occurrence is not in the BCC header.
+    /// </summary>
     private static List<object?> RoutingKeysOf(Death death, FieldTable headers)
     {
         List<Utf8Text> hidden = RoutingHeaders.KeysIn(headers, RoutingHeaders.Bcc);

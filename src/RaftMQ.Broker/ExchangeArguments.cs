@@ -3,7 +3,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The type and the arguments of an exchange as the clients of RabbitMQ write them.</summary>
+/// <summary>The type and the arguments of an exchange, as RabbitMQ clients write them.</summary>
 public static class ExchangeArguments
 {
     /// <summary>AMQP's name for <see cref="ExchangeSettings.Alternate"/>.</summary>
@@ -15,7 +15,7 @@ public static class ExchangeArguments
     /// <exception cref="ProblemException">The type is not known, or an argument is not allowed.</exception>
     public static ExchangeSettings Read(string type, FieldTable arguments)
     {
-        // All exchanges know the header x-delay. So an exchange for delayed messages is a usual one.
+        // Every exchange type can obey the header x-delay. So a delayed-message exchange is an ordinary exchange with a flag.
         string routing = type == Delayed ? QueueArguments.Find(arguments, "x-delayed-type")?.ToObject() as string ?? "" : type;
         var settings = new ExchangeSettings(routing switch
         {
@@ -38,7 +38,7 @@ public static class ExchangeArguments
             };
     }
 
-    /// <summary>Says in the words of RabbitMQ how a declaration differs from an exchange; null if it does not.</summary>
+    /// <summary>Describes in RabbitMQ's words how a declaration differs from an exchange; null if they are equivalent.</summary>
     public static string? Inequivalence(ExchangeInfo exchange, ExchangeSettings received, string virtualHost)
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =
@@ -62,12 +62,14 @@ public static class ExchangeArguments
     /// <summary>The type as it was declared.</summary>
     public static string TypeOf(in ExchangeSettings settings) => settings.IsDelayed ? Delayed : NameOf(settings.Type);
 
-    /// <summary>The arguments as they were written; for an exchange of <c>/v1</c>, those that say the same.</summary>
+    /// <summary>
+    /// The arguments as the client wrote them. For an exchange created through <c>/v1</c>, equivalent arguments.
+    /// </summary>
     public static FieldTable ArgumentsOf(in ExchangeSettings settings) =>
         settings is { Arguments.IsEmpty: true, Alternate.IsEmpty: false }
             ? FieldTable.Of([new(Alternate, settings.Alternate.ToString())])
             : settings.Arguments;
 
-    /// <summary>The name of a type.</summary>
+    /// <summary>The AMQP name of a type, for example <c>fanout</c>.</summary>
     public static string NameOf(ExchangeType type) => type.ToString().ToLowerInvariant();
 }

@@ -13,7 +13,6 @@ public sealed record HostPort(string Host, int Port)
     private const int MaxBytes = 255;
 
     /// <summary>Parses an address.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="example">The port in the example of the error message.</param>
     /// <exception cref="FormatException">The text is not an address.</exception>
     public static HostPort Parse(string text, int example)
@@ -73,10 +72,8 @@ public sealed record HostPort(string Host, int Port)
     }
 
     /// <summary>Parses an address that other nodes can connect to.</summary>
-    /// <param name="text">The text.</param>
     /// <param name="example">The port in the example of the error message.</param>
-    /// <exception cref="FormatException">The text is not an address, or it means all addresses of
-    /// a machine. Such an address is only for listening.</exception>
+    /// <exception cref="FormatException">The text is not an address, or is a wildcard address such as 0.0.0.0.</exception>
     public static HostPort ParseReachable(string text, int example)
     {
         HostPort address = Parse(text, example);
@@ -90,6 +87,6 @@ public sealed record HostPort(string Host, int Port)
             : address;
     }
 
-    /// <summary>The address as text.</summary>
+    /// <summary>The address in the form that <see cref="Parse"/> reads.</summary>
     public override string ToString() => Host.Contains(':') ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }

@@ -13,16 +13,16 @@ public sealed partial class MessageBroker
     /// <summary>The size of a log entry, which bounds all parts of one request together.</summary>
     public const int MaxRequestBytes = LogEntry.MaxPayloadBytes;
 
-    /// <summary>The options of the node. Their limits hold until the node knows the cluster's limits.</summary>
+    /// <summary>The options of the node. The limits in these options apply until the node knows the cluster's limits.</summary>
     public NodeOptions Configuration { internal get; init; } = new() { Node = new NodeId(1), Members = [] };
 
     /// <summary>The version of the program.</summary>
     public string Version { get; init; } = "0.0.0";
 
-    /// <summary>What the node knows about itself, as far as that needs no login.</summary>
+    /// <summary>The node's own status, for the reports that need no login.</summary>
     public NodeMonitor Monitor => EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version));
 
-    /// <summary>Questions to and from the other nodes.</summary>
+    /// <summary>Queries the other nodes, and responds to their queries.</summary>
     public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients));
 
     internal OverviewSampler Overviews => EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers));

@@ -8,16 +8,15 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// A node as its protocols see it. A protocol logs a client in here, and does everything else through the client's
-/// <see cref="BrokerSession"/>. Thread-safe.
+/// The entry point of the client protocols into a node. A protocol logs a client in here, and does everything else through the
+/// client's <see cref="BrokerSession"/>. Thread-safe.
 /// </summary>
 public sealed partial class MessageBroker
 {
     private readonly Logins _logins;
 
     /// <summary>Creates the broker of a node. The node may start later.</summary>
-    /// <param name="options">Who may log in, and the limits of logins.</param>
-    /// <param name="auditLog">Gets changes and refusals.</param>
+    /// <param name="auditLog">Records changes and refusals.</param>
     /// <param name="clock">Null for the system clock.</param>
     public MessageBroker(IQueueService node, AccessOptions options, ILogger auditLog, TimeProvider? clock = null)
     {
@@ -83,7 +82,7 @@ public sealed partial class MessageBroker
         }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied)
         {
-            // An unknown user name may be a password that was typed into the wrong field. So it is not logged.
+            // An unknown user name is not logged: it may be a password that was typed into the wrong field.
             string? name = credentials.User ?? credentials.Certificate?.Name;
             bool isKnown = name is not null && (name == Login.Guest.User || Accounts.Latest.FindUser(name) is not null);
             RefusalCounters.RecordFailedLogin();
@@ -93,15 +92,15 @@ public sealed partial class MessageBroker
     }
 }
 
-/// <summary>What a <see cref="BrokerSession"/> needs to know of its client's connection. Each protocol implements it.</summary>
+/// <summary>What a <see cref="BrokerSession"/> needs from its client's connection. Each protocol implements this.</summary>
 public interface IClientConnection
 {
     /// <summary>The protocol's name in traces, for example <c>http</c>.</summary>
     string Protocol { get; }
 
     /// <summary>
-    /// Any object that is equal for all sessions of one connection. The requests of a connection take effect in their order,
-    /// and expensive requests slow down only their own connection.
+    /// An object that is equal for all sessions of one connection. The requests of a connection take effect in order, and
+    /// expensive requests slow down only their own connection.
     /// </summary>
     object Id { get; }
 
@@ -111,6 +110,8 @@ public interface IClientConnection
     /// </summary>
     CancellationToken Aborted { get; }
 
-    /// <summary>Waits until the protocol has memory for a large response. The session calls this before a list.</summary>
+    /// <summary>
+    /// Waits until the protocol has memory for a large response. The session calls this before it reads a list.
+    /// </summary>
     Task ReserveResponseAsync() => Task.CompletedTask;
 }

@@ -3,12 +3,10 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The limits of a node in words.</summary>
+/// <summary>Describes the limits of a node for error messages.</summary>
 public static class NodeLimitText
 {
-    /// <summary>
-    /// A limit with its value and its setting; null for one that this program does not know.
-    /// </summary>
+    /// <summary>A limit with its value and its setting; null for a limit that this version does not know.</summary>
     public static string? Describe(LimitReached limit) => limit.Limit switch
     {
         NodeLimit.Requests => $"{limit.Value} requests (budgets.maxRequests)",
@@ -25,7 +23,7 @@ public static class NodeLimitText
         _ => null,
     };
 
-    /// <summary>The setting that changes a limit; null if there is no single one.</summary>
+    /// <summary>The setting that changes a limit; null if no single setting does.</summary>
     public static string? SettingOf(NodeLimit limit) => limit switch
     {
         NodeLimit.Requests => "budgets.maxRequests",

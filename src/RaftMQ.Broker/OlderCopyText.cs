@@ -2,7 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Broker;
 
-/// <summary>Explains why a node with an older copy of its data takes no part.</summary>
+/// <summary>Explains why a node whose data folder is an older copy no longer takes part in its cluster.</summary>
 public static class OlderCopyText
 {
     /// <summary>What happened, and what to do.</summary>

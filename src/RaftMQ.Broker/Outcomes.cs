@@ -6,17 +6,13 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-/// <summary>
-/// What the outcomes of the replica and of the queues mean to a client: one table for all
-/// protocols.
-/// </summary>
+/// <summary>Maps the outcomes of the replica and the refusals of the queue engine to problems, for all protocols.</summary>
 public static class Outcomes
 {
-    /// <summary>Why a request was not executed, or null if it was.</summary>
-    /// <param name="result">Its result; not <see cref="RequestOutcome.Cancelled"/>, because nobody
-    /// would read the answer.</param>
-    /// <param name="queue">The queue that it names.</param>
-    /// <param name="status">The node as it is, to say what is missing.</param>
+    /// <summary>Why a request was not executed; null if the request was executed.</summary>
+    /// <param name="result">Must not be <see cref="RequestOutcome.Cancelled"/>: no client waits for that response.</param>
+    /// <param name="queue">The queue that the request names.</param>
+    /// <param name="status">The node's current status, which explains why the node is not ready or has no leader.</param>
     public static Problem? ProblemOf(in OperationResult result, string queue, NodeStatus status)
     {
         LimitReached limit = result.Limit;
@@ -37,7 +33,7 @@ public static class Outcomes
         };
     }
 
-    /// <summary>As the other method, for a request that names an exchange.</summary>
+    /// <summary>Why a request that names an exchange was not executed; null if the request was executed.</summary>
     public static Problem? ProblemOfExchange(in OperationResult result, string exchange, NodeStatus status)
     {
         Reason? reason = result.Outcome != RequestOutcome.Replied ? null : result.Reply.Refusal switch
@@ -76,8 +72,8 @@ public static class Outcomes
     };
 
     /// <summary>The problem of a message that is too large for the cluster.</summary>
-    /// <param name="limit">The most bytes of a body.</param>
-    /// <param name="queue">Its queue; empty if it goes to an exchange.</param>
+    /// <param name="limit">The maximum size of a body, in bytes.</param>
+    /// <param name="queue">The target queue; empty if the message goes to an exchange.</param>
     public static Problem MessageTooLarge(long limit, QueueName queue) => OfTheCluster(
         Reason.MessageTooLarge,
         EngineLimit.MaxMessageBytes,
@@ -95,8 +91,7 @@ public static class Outcomes
         Advice = "send fewer or smaller messages in one request",
     };
 
-    /// <summary>Why the queues have refused a request, or null if they have not.</summary>
-    /// <param name="reply">Their answer.</param>
+    /// <summary>Why the queue engine has refused a request; null if the request was not refused.</summary>
     /// <param name="queue">The queue that the request names.</param>
     public static Problem? ProblemOf(in RequestResult reply, string queue) => reply.Refusal switch
     {
@@ -208,7 +203,7 @@ public static class Outcomes
     private static Problem OfTheCluster(Reason reason, EngineLimit limit, long value, string what) =>
         new(reason, what) { Limit = value, Setting = $"limits.{ClusterLimits.NameOf(limit)}" };
 
-    /// <summary>The problem of a request that needs a leader, if there is none.</summary>
+    /// <summary>The problem of a request that needs a leader while no leader is known.</summary>
     public static Problem NoLeader(NodeStatus status) => status.Phase switch
     {
         NodePhase.Recovering => new Problem(Reason.NotReady),

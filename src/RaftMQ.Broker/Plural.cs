@@ -2,11 +2,10 @@ using System.Globalization;
 
 namespace RaftMQ.Broker;
 
-/// <summary>Numbers and lists of things in texts for people.</summary>
+/// <summary>Formats counts and lists for messages to users.</summary>
 public static class Plural
 {
     /// <summary>For example <c>1 queue</c> or <c>2,500 queues</c>.</summary>
-    /// <param name="count">The number.</param>
     /// <param name="one">The singular.</param>
     /// <param name="several">The plural, if it is not the singular with an s.</param>
     public static string Of(long count, string one, string? several = null) =>
@@ -16,7 +15,6 @@ public static class Plural
     public static string Nodes<T>(IReadOnlyList<T> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {List(nodes, "and")}";
 
     /// <summary>For example <c>a, b or c</c>.</summary>
-    /// <param name="items">The items.</param>
     /// <param name="last">The word before the last item.</param>
     public static string List<T>(IEnumerable<T> items, string last)
     {

@@ -5,41 +5,38 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Broker;
 
 /// <summary>Why a request was not executed, in words for people.</summary>
-/// <param name="Reason">The reason.</param>
-/// <param name="What">What is special about this case, for example which limit was reached; null
-/// if the title of the reason says everything.</param>
+/// <param name="What">The details of this case, for example which limit was reached; null if the reason's title is
+/// enough.</param>
 public sealed record Problem(Reason Reason, string? What = null)
 {
     private const int MaxWhatCharacters = 2_000;
 
-    /// <summary>What is special about this case. It is shortened, because it may repeat megabytes of a request.</summary>
+    /// <summary>The details of this case. The text is truncated, because it could repeat megabytes of a request.</summary>
     public string? What { get; init; } = What is not { Length: > MaxWhatCharacters } ? What
         : What[..(char.IsLowSurrogate(What[MaxWhatCharacters]) ? MaxWhatCharacters - 1 : MaxWhatCharacters)] + "…";
 
-    /// <summary>What to do; null if <see cref="What"/> says that, too.</summary>
+    /// <summary>What to do; null if <see cref="What"/> includes the advice.</summary>
     public string? Advice { get; init; } = Reason.Advice;
 
-    /// <summary>
-    /// When to try again, in seconds; 0 if waiting does not help.
-    /// </summary>
+    /// <summary>When to retry, in seconds; 0 if waiting does not help.</summary>
     public int RetryAfterSeconds { get; init; } = Reason.RetryAfterSeconds;
 
-    /// <summary>The queue that it is about, if it is one.</summary>
+    /// <summary>The queue that the problem concerns, if any.</summary>
     public string? Queue { get; init; }
 
-    /// <summary>The exchange that it is about, if it is one.</summary>
+    /// <summary>The exchange that the problem concerns, if any.</summary>
     public string? Exchange { get; init; }
 
-    /// <summary>The virtual host of the queue or exchange, if it is not the default one.</summary>
+    /// <summary>The virtual host of the queue or exchange; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
 
-    /// <summary>The limit that was reached, if it has a value.</summary>
+    /// <summary>The value of the limit that was reached, if any.</summary>
     public long? Limit { get; init; }
 
-    /// <summary>The setting that is the reason, or that changes the limit.</summary>
+    /// <summary>The setting that causes the problem, or that changes the limit.</summary>
     public string? Setting { get; init; }
 
-    /// <summary>The field of the request that is wrong, if it is one.</summary>
+    /// <summary>The invalid field of the request, if any.</summary>
     public string? Field { get; init; }
 
     /// <summary>Why the queue engine has refused the request; <see cref="Refusal.None"/> for all other problems.</summary>
@@ -61,7 +58,7 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>Whether <see cref="What"/> can be understood without the title.</summary>
     public bool IsComplete { get; private init; }
 
-    /// <summary>Everything in one line.</summary>
+    /// <summary>What happened and what to do, in one line.</summary>
     public string Text
     {
         get
@@ -71,10 +68,10 @@ public sealed record Problem(Reason Reason, string? What = null)
         }
     }
 
-    /// <summary>What happened, without what is special about this case.</summary>
+    /// <summary>What happened, without the details of this case.</summary>
     public string Title => Capitalised(Reason.Title);
 
-    /// <summary>What is special about this case, and what to do, in sentences.</summary>
+    /// <summary>The details of this case and the advice, as sentences.</summary>
     public string Detail =>
         string.Join(' ', new[] { What, AdviceWithNames }.OfType<string>().Select(part => $"{Capitalised(part)}."));
 
@@ -89,10 +86,9 @@ public sealed record Problem(Reason Reason, string? What = null)
         }
     }
 
-    /// <summary>A problem that is described in words of its own.</summary>
-    /// <param name="reason">The reason.</param>
-    /// <param name="what">What is wrong, in half a sentence.</param>
-    /// <param name="advice">What to do, if that is not clear.</param>
+    /// <summary>Creates a problem whose text can be understood without the title of its reason.</summary>
+    /// <param name="what">What is wrong, as a clause without a capital or a full stop.</param>
+    /// <param name="advice">What to do; null if the remedy is obvious.</param>
     public static Problem Of(Reason reason, string what, string? advice = null) =>
         new(reason, what) { Advice = advice, IsComplete = true };
 

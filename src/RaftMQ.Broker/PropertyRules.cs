@@ -6,14 +6,14 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The properties of an AMQP message that mean something to its queue.</summary>
+/// <summary>Reads the properties of an AMQP message that affect routing and queueing.</summary>
 public static class PropertyRules
 {
     /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
     public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;
 
-    /// <summary>Sets the priority, the time to live, the delay, the deduplication id and the further routing keys.</summary>
-    /// <exception cref="ProblemException">The expiration is no allowed number, or CC or BCC is no list.</exception>
+    /// <summary>Sets the priority, the time to live, the delay, the deduplication id and the use of CC and BCC.</summary>
+    /// <exception cref="ProblemException">The expiration is invalid, or CC or BCC is not a list.</exception>
     public static NewMessage Apply(NewMessage publish, MessageProperties properties)
     {
         publish = publish with { Priority = properties.Priority ?? 0, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };

@@ -5,20 +5,18 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
 
-/// <summary>The declaration of a queue by a client of RabbitMQ, over AMQP or the management API.</summary>
+/// <summary>Reads the queue declarations of RabbitMQ clients, from AMQP or the management API.</summary>
 public static class QueueArguments
 {
     private const string TypeArgument = QueueDeclaration.TypeArgument;
 
     /// <summary>
-    /// Makes the operation for a declaration. It adds the type to the arguments if they have none, as RabbitMQ does.
+    /// Builds the operation for a declaration. Adds the queue type to the arguments if missing, as RabbitMQ does.
     /// </summary>
-    /// <param name="name">The queue.</param>
-    /// <param name="arguments">As the client wrote them.</param>
-    /// <param name="flags">AMQP's flags. The owner is the session of an exclusive queue, otherwise 0.</param>
+    /// <param name="flags">AMQP's flags. The owner is the session id for an exclusive queue, otherwise 0.</param>
     /// <param name="defaultType">The default queue type of the virtual host.</param>
-    /// <param name="fault">Why RabbitMQ would create no such queue, or null. The operation then only confirms an existing queue,
-    /// and the caller reports this text if there is none.</param>
+    /// <param name="fault">Why RabbitMQ would refuse to create this queue, or null. With a fault, the operation only confirms an
+    /// existing queue, and the caller reports the fault if the queue does not exist.</param>
     /// <exception cref="ProblemException">The type is unknown, or the arguments are too long.</exception>
     public static DeclareQueue Read(
         QueueName name, FieldTable arguments, (bool Durable, bool AutoDelete, uint Owner) flags, QueueType defaultType,
@@ -45,7 +43,7 @@ public static class QueueArguments
         return new DeclareQueue(name, declaration, flags.Owner) { MustExist = fault is not null };
     }
 
-    /// <summary>Says in the words of RabbitMQ how a declaration differs from a queue; null if no flag or argument does.</summary>
+    /// <summary>Describes in RabbitMQ's words how a declaration differs from a queue; null if they are equivalent.</summary>
     public static string? Inequivalence(QueueInfo queue, QueueDeclaration received, string virtualHost) =>
         queue.Declaration.Difference(received) is var (name, wanted, current)
             ? $"inequivalent arg '{name}' for queue '{queue.Name}' in vhost '{virtualHost}': received {wanted} but current is "
@@ -55,8 +53,9 @@ public static class QueueArguments
     /// <summary>The name of a type. RabbitMQ's clients see a native queue as a quorum queue.</summary>
     public static string NameOf(QueueType type) => type == QueueType.Classic ? "classic" : "quorum";
 
-    /// <summary>The type of a name.</summary>
-    /// <exception cref="ProblemException">It is another one. Its text begins with <paramref name="what"/>.</exception>
+    /// <summary>Parses the name of a queue type.</summary>
+    /// <exception cref="ProblemException">The type is not supported. The error text begins with
+    /// <paramref name="what"/>.</exception>
     public static QueueType TypeOf(object? name, string what) => name switch
     {
         "classic" => QueueType.Classic,
@@ -65,7 +64,7 @@ public static class QueueArguments
         _ => throw Refused($"{what}: unsupported queue type", "use classic or quorum"),
     };
 
-    /// <summary>The first field of a name, or null.</summary>
+    /// <summary>The first field with this name, or null.</summary>
     internal static Field? Find(FieldTable arguments, string name)
     {
         var wanted = Utf8Text.Of(name);

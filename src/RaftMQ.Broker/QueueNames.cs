@@ -11,13 +11,13 @@ public static class QueueNames
     public static Problem? Check(string name) => Check(name, allowsSlashes: false);
 
     /// <summary>
-    /// As <see cref="Check(string)"/>, for a request that does not create the queue or exchange.
-    /// AMQP can create names with slashes.
+    /// Like <see cref="Check(string)"/>, for a request that does not create the queue or exchange. Allows slashes, because AMQP
+    /// clients can create names with slashes.
     /// </summary>
     public static Problem? CheckExisting(string name) => Check(name, allowsSlashes: true);
 
     /// <summary>The problem of a name that is not allowed.</summary>
-    /// <param name="what">What is wrong with it.</param>
+    /// <param name="what">What is wrong with the name.</param>
     public static Problem Refused(string what) => new(Reason.BadQueueName, what)
     {
         Advice = $"a name has 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and slashes, "
@@ -31,8 +31,7 @@ public static class QueueNames
             return Refused("it is empty");
         }
 
-        // HTTP clients resolve /message/.. to / before they send it, so nobody could receive from
-        // such a queue.
+        // HTTP clients resolve /message/.. to / before they send the request, so nobody could receive from this queue.
         if (name is "." or "..")
         {
             return Refused($"\"{name}\" has a meaning of its own in a path");

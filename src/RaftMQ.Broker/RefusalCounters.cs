@@ -4,7 +4,7 @@ using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Broker;
 
-/// <summary>Counts what this process has refused. No client can choose a label.</summary>
+/// <summary>The metrics of refused requests and logins. No label comes from a client, so the cardinality is bounded.</summary>
 public static class RefusalCounters
 {
     private const string ErrorType = "error.type";
@@ -18,7 +18,7 @@ public static class RefusalCounters
     private static readonly Counter<long> _logins = Signals.Meter.CreateCounter<long>(
         "raftmq.logins.failed", "{login}", "Logins that were refused");
 
-    /// <summary>Shows counters with 0, so that a monitor sees their first increase.</summary>
+    /// <summary>Initializes the counters to 0, so that a monitoring system sees their first increase.</summary>
     public static void Begin()
     {
         _logins.Add(0);
@@ -26,14 +26,14 @@ public static class RefusalCounters
         _amqpErrors.Add(0, new KeyValuePair<string, object?>(ErrorType, "541"));
     }
 
-    /// <summary>An HTTP request was refused.</summary>
+    /// <summary>Counts a refused HTTP request.</summary>
     public static void RecordHttp(Reason reason) => _refusals.Add(1, new(Signals.Protocol, "http"), new(ErrorType, reason.Token));
 
-    /// <summary>A message of an AMQP client was refused.</summary>
+    /// <summary>Counts a refused AMQP publish.</summary>
     public static void RecordAmqpPublish(Reason reason) =>
         _refusals.Add(1, new(Signals.Protocol, "amqp"), new(ErrorType, reason.Token));
 
-    /// <summary>An AMQP channel or connection was closed with an error.</summary>
+    /// <summary>Counts an AMQP channel or connection that was closed with an error.</summary>
     public static void RecordAmqpError(int replyCode) =>
         _amqpErrors.Add(1, new KeyValuePair<string, object?>(ErrorType, $"{replyCode}"));
 

@@ -15,7 +15,7 @@ internal sealed class ScanLimiter
     /// <summary>Timers cannot measure shorter pauses, so short pauses are added up.</summary>
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>A scan can seem long only because the process was suspended during it.</summary>
+    /// <summary>Caps the pause: a scan also seems long if the process was suspended during the scan.</summary>
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
 
     private readonly Turns _turns = new(1, 1);

@@ -1,8 +1,8 @@
 namespace RaftMQ.Broker;
 
-/// <summary>A semaphore at which users take turns. The requests of one user enter in their order.</summary>
-/// <param name="places">The number of places. A request takes one, unless it says otherwise.</param>
-/// <param name="placesOfUser">How many of them one user may have.</param>
+/// <summary>A semaphore that is fair between users: they take turns. The requests of one user enter in order.</summary>
+/// <param name="places">The number of places (permits). A request occupies one place, unless it asks for more.</param>
+/// <param name="placesOfUser">How many places one user may occupy.</param>
 public sealed class Turns(int places, int placesOfUser)
 {
     private readonly Dictionary<string, User> _users = [];
@@ -56,7 +56,9 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
-    /// <summary>Who could use a place of this user: a request of the same user, or one of another user.</summary>
+    /// <summary>
+    /// Whether a request of this user is waiting, and whether a request of another user could use a freed place.
+    /// </summary>
     public (bool SameUser, bool OtherUser) WhoWaitsFor(string name)
     {
         lock (_gate)

@@ -8,7 +8,7 @@ namespace RaftMQ.Broker.Cluster;
 /// <summary>Changes the members or the leader. Only the leader executes a change, and every change is idempotent.</summary>
 internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerQuestions peers)
 {
-    /// <param name="forward">Whether a follower forwards the change. A page in a browser cannot follow a redirect.</param>
+    /// <param name="forward">Whether a follower forwards the change. A web page cannot follow a redirect to another node.</param>
     /// <exception cref="ProblemException">The change was refused, or its outcome is unknown.</exception>
     public async Task<ChangeReply> ExecuteAsync(ClusterChange change, bool forward, CancellationToken cancellation)
     {
@@ -28,7 +28,8 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
     {
         // The leader replies within its own request timeout.
         var timeout = TimeSpan.FromMilliseconds(options.Replica.RequestTimeoutMilliseconds + 1_000);
-        PeerResponse reply = await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
+        PeerResponse reply =
+            await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
         return reply.Change ?? new ChangeVerdict(reply.WasNotSent ? ChangeOutcome.NotLeader : ChangeOutcome.OutcomeUnknown, null);
     }
 
@@ -45,7 +46,7 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
 }
 
 /// <summary>The result of a change of the cluster that was not refused.</summary>
-/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if it was done.</param>
+/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if executed.</param>
 public readonly record struct ChangeReply(string? RedirectTo);
 
 /// <summary>A change that a follower forwards to the leader.</summary>
@@ -94,10 +95,10 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
     }
 }
 
-/// <summary>How a change has ended on the leader.</summary>
-/// <param name="Why">Why the change was refused, in words; otherwise null.</param>
-/// <param name="IsTargetNotReady">Whether a transfer has not begun, so that a retry costs nothing. A transfer that has timed
-/// out is not retried, because each attempt stops all writes.</param>
+/// <summary>The outcome of a change on the leader.</summary>
+/// <param name="Why">Why the change was refused, as text for the user; otherwise null.</param>
+/// <param name="IsTargetNotReady">Whether a leadership transfer was refused before it began, so that a retry is cheap. A transfer
+/// that has timed out is not retried, because each attempt blocks all writes.</param>
 internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsTargetNotReady = false)
 {
     public static ChangeVerdict Of(ChangeResult result) => new(

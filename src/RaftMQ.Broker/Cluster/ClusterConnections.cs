@@ -14,7 +14,7 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Two lists at a time: the replies are large, and share the links between the nodes with Raft.</summary>
+    /// <summary>At most two listings at a time: the replies are large, and share the peer links with Raft.</summary>
     private readonly SemaphoreSlim _lists = new(2);
 
     public async Task<ConnectionList> ListAsync(string search, int offset, int limit, CancellationToken cancellation)
@@ -58,16 +58,16 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
         }
     }
 
-    /// <summary>The node id at the start of a connection id; null if that node is no member.</summary>
+    /// <summary>The node id at the start of a connection id; null if that node is not a member.</summary>
     private uint? MemberOf(string id) =>
         uint.TryParse(id.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint node) && node > 0
             && queues.Status.Membership?.Find(new NodeId(node)) is not null ? node : null;
 }
 
-/// <summary>Lists and closes the AMQP connections of this node, when a node asks.</summary>
+/// <summary>Lists and closes the AMQP connections of this node, on behalf of any node.</summary>
 internal sealed class NodeConnections(IQueueService queues, ClientDirectory clients, uint node)
 {
-    // Clients choose their channels and names, and a reply must fit into one message between nodes.
+    // Clients control their channel count and their names, and a reply must fit into one peer message.
     private const int MaxChannels = 100;
     private const int MaxCharacters = 200;
 
@@ -96,7 +96,7 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
         return client is not null;
     }
 
-    /// <summary>The id includes the time, because the next process counts its sessions from 1 again.</summary>
+    /// <summary>The id includes the connection time, because session ids start at 1 again after a restart.</summary>
     private string IdOf(IListedClient client) => $"{SessionOf(client)}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
 
     private string SessionOf(IListedClient client) => $"{node}-{client.Session}";
@@ -149,5 +149,5 @@ internal sealed record ConnectionSearch(string Text, int Limit);
 /// <summary>The first connections that match a search, and the number of all matches.</summary>
 internal sealed record ConnectionPage(ConnectionReport[] Connections, int Total);
 
-/// <summary>Asks a node to close a connection or one of its channels. The client is told the reason.</summary>
+/// <summary>Asks a node to close a connection or one of its channels. The client receives the reason.</summary>
 internal sealed record ConnectionClose(string Id, string Reason, int? Channel = null);

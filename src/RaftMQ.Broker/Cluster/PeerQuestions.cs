@@ -8,12 +8,12 @@ using RaftMQ.Node;
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>
-/// Asks other nodes what only they know, and replies to their questions. So every node can respond for the whole cluster.
-/// The asking node checks the permissions of its client.
+/// Queries other nodes for their local state, and responds to their queries. This lets every node report on the whole cluster.
+/// The node that sends a query checks the permissions of its client.
 /// </summary>
 public sealed class PeerQuestions
 {
-    /// <summary>How long a node that hangs can delay a client that opens a connection or a channel.</summary>
+    /// <summary>The longest time that a hanging node can delay a client that opens a connection or a channel.</summary>
     private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly IQueueService _queues;
@@ -89,7 +89,7 @@ public sealed class PeerQuestions
     }
 }
 
-/// <summary>What one node asks another. One property is set.</summary>
+/// <summary>A query from one node to another. Exactly one property is set.</summary>
 internal sealed record PeerQuestion
 {
     /// <summary>Asks for <see cref="NodeFacts"/>.</summary>

@@ -17,11 +17,11 @@ internal sealed class LeavingDeadLetters(IQueueService node)
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The last queues in which the client has rejected or returned messages.</summary>
+    /// <summary>The ids of the queues in which the client has most recently rejected or returned messages.</summary>
     private uint[] _queues = [];
     private Task _settled = Task.CompletedTask;
 
-    /// <summary>Records a settlement. <paramref name="done"/> ends when the settlement is applied.</summary>
+    /// <summary>Records a settlement. <paramref name="done"/> completes when the settlement is applied.</summary>
     public void OnSettled(in Settle settle, Task done)
     {
         if (settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Unseen))

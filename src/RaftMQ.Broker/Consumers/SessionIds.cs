@@ -1,9 +1,9 @@
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// The 32-bit ids of the sessions and consumers of a node. They wrap, for example after 50 days of 1,000 gets a second. Ids that
-/// a connection still uses are skipped. The cluster also remembers the id of a cancelled consumer with unsettled messages. The
-/// cluster refuses that id, and the request is retried with the next id.
+/// Allocates the 32-bit ids of a node's sessions and consumers. The ids wrap around, for example after 50 days of 1,000 gets a
+/// second. Ids that a connection still uses are skipped. The cluster also remembers the id of a cancelled consumer with unsettled
+/// messages; a request with that id is refused, and retried with the next id.
 /// </summary>
 internal sealed class SessionIds
 {

@@ -24,10 +24,10 @@ public sealed class Settlements
 
     internal Settlements(BrokerSession session) => _session = session;
 
-    /// <summary>Ends when the returned messages are back in their queues. An earlier read would not find them.</summary>
+    /// <summary>Completes when the returned messages are back in their queues. An earlier read would miss them.</summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Settles a message that this session has received. No permission is checked again.</summary>
+    /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
     public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
     {
         lock (_gate)
@@ -77,7 +77,7 @@ public sealed class Settlements
         }
     }
 
-    /// <summary>Messages of one queue that were settled in a row with the same outcome.</summary>
+    /// <summary>Consecutive settlements of one queue with the same outcome.</summary>
     private sealed class Group
     {
         public SettleOutcome Outcome { get; set; }

@@ -60,17 +60,17 @@ public sealed class Subscription
     public ValueTask SetPrefetchAsync(Prefetch prefetch) =>
         ExecuteIfSubscribedAsync(new SetPrefetch(_target.Id, prefetch.Messages) { Mode = prefetch.Mode }, null);
 
-    /// <summary>Allows more deliveries under a metered prefetch. Retried in the background. Thread-safe.</summary>
+    /// <summary>Allows more deliveries; see <see cref="Prefetch.IsMetered"/>. Retried in the background. Thread-safe.</summary>
     public void Grant(int messages) =>
         _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
 
     /// <summary>
-    /// Sets the prefetch to 0 before the consumer returns its messages; otherwise it would receive them again. The consumer stays
-    /// subscribed, so that the next single active consumer begins only when all messages are back in order. Idempotent.
+    /// Sets the prefetch to 0. Call this before the consumer returns its messages, or it would receive them again. The consumer
+    /// stays subscribed, so that the next single active consumer starts only when all messages are back in order. Idempotent.
     /// </summary>
     public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
 
-    /// <summary>Ends the subscription. The client may still settle the messages that it has.</summary>
+    /// <summary>Ends the subscription. The client may still settle the messages that it holds.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
     public async ValueTask CancelAsync()
     {
@@ -97,7 +97,7 @@ public sealed class Subscription
         }
         catch (ProblemException refused) when (refused.Problem.Refusal is Refusal.NoSuchConsumer or Refusal.NoSuchQueue)
         {
-            // The consumer has ended with its queue.
+            // The queue was deleted, and the consumer with it.
         }
     }
 
@@ -126,8 +126,8 @@ public sealed class Subscription
 
 /// <summary>Limits the deliveries to a consumer.</summary>
 /// <param name="Messages">0 to 65,535.</param>
-/// <param name="IsMetered">False limits the unsettled messages. True limits the deliveries until the next
-/// <see cref="Subscription.Grant"/>; a quorum queue still limits the unsettled messages.</param>
+/// <param name="IsMetered">If false, the count limits the unsettled messages. If true, the count limits the deliveries until the
+/// next <see cref="Subscription.Grant"/>; a quorum queue still limits the unsettled messages.</param>
 public readonly record struct Prefetch(int Messages, bool IsMetered)
 {
     internal PrefetchMode Mode => IsMetered ? PrefetchMode.Metered : PrefetchMode.Held;
@@ -136,14 +136,14 @@ public readonly record struct Prefetch(int Messages, bool IsMetered)
 /// <summary>Receives the messages of a <see cref="Subscription"/>. Runs on the replica's thread, so it must not block.</summary>
 public interface IConsumer
 {
-    /// <summary>The subscription exists. The first delivery comes after this call.</summary>
+    /// <summary>Called when the subscription has been created, before the first delivery.</summary>
     void OnSubscribed();
 
-    /// <summary>The consumer holds this message until it settles the message, or the session ends.</summary>
-    /// <param name="payload">The encoded payload, which keeps its whole log entry in memory. If it is empty, call
-    /// <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
+    /// <summary>Delivers a message. The consumer holds the message until it is settled or the session ends.</summary>
+    /// <param name="payload">The encoded payload. A reference to it keeps the whole log entry in memory. If the payload is empty,
+    /// call <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload);
 
-    /// <summary>The queue was deleted, or the session is lost and was closed.</summary>
+    /// <summary>Called when the queue was deleted, or when the session was lost and closed.</summary>
     void OnEnded();
 }

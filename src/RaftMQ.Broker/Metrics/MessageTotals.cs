@@ -8,7 +8,7 @@ namespace RaftMQ.Broker.Metrics;
 /// <summary>The metrics of all queues together, from the state of this node.</summary>
 internal sealed class MessageTotals(IQueueService queues)
 {
-    /// <summary>The instruments of one collection share one read.</summary>
+    /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
     private const int FreshMs = 1_000;
 
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));

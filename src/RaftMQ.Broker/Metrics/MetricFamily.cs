@@ -28,7 +28,7 @@ internal sealed class MetricFamily(Instrument instrument)
         }
     }
 
-    /// <summary>Writes all series. The series of an observable instrument are then cleared, because a series may end.</summary>
+    /// <summary>Writes all series. Then clears the series of an observable instrument, because a series may disappear.</summary>
     public void Write(IBufferWriter<byte> output)
     {
         Series[] copies;

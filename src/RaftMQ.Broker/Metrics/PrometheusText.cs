@@ -14,7 +14,7 @@ internal static class PrometheusText
     public static string NameOf(string name, string? unit, bool isCounter) =>
         name.Replace('.', '_') + unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" } + (isCounter ? "_total" : "");
 
-    /// <summary>Labels without their braces.</summary>
+    /// <summary>Formats labels, without the enclosing braces.</summary>
     public static string LabelsOf(IEnumerable<KeyValuePair<string, object?>> tags) =>
         string.Join(',', tags.Select(tag => $"{tag.Key.Replace('.', '_')}=\"{Escaped($"{tag.Value}")}\""));
 

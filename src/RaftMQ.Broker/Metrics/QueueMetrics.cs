@@ -56,7 +56,7 @@ internal static class QueueMetrics
 
     private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(MessageTotals source, QueueSelection selection)
     {
-        // The replica's thread only copies. Filtering and text would delay commits.
+        // The replica's thread only copies. Filtering and formatting there would delay commits.
         State state = await source.ReadAsync(engine =>
         {
             var all = new List<(QueueName Name, MessageCounts Counts)>(engine.QueueCount);

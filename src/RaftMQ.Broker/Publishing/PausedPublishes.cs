@@ -4,15 +4,13 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Publishing;
 
-/// <summary>The messages of one publisher that wait for space, in order. They count in the connection's pause buffer.</summary>
+/// <summary>One publisher's messages that wait for space, in order. They count against the connection's pause buffer.</summary>
 internal sealed class PausedPublishes : IDisposable
 {
-    /// <summary>The slot of a message in a queue that grows by doubling.</summary>
+    /// <summary>The memory of one message's slot in a queue that grows by doubling.</summary>
     private const int PlaceBytes = 320;
 
-    /// <summary>
-    /// The objects of the publisher and its connection, which stay in memory after the client has disconnected.
-    /// </summary>
+    /// <summary>The memory of the publisher and its connection, which stay allocated after the client has disconnected.</summary>
     private const int OwnerBytes = 16 * 1024;
 
     private readonly PublishPause _pause;
@@ -29,7 +27,7 @@ internal sealed class PausedPublishes : IDisposable
     /// <summary>The size of the oldest message in the log.</summary>
     public int FirstBytes => _messages.Peek().Publish.Content.EncodedBytes;
 
-    /// <summary>The memory of each message of a list.</summary>
+    /// <summary>The memory that is counted for each message of a list, in bytes.</summary>
     public static int BytesOfEach(in QueueRequest list) => PlaceBytes + (list.Encoded.Length / list.ListCount);
 
     /// <summary>Frees the messages that are left.</summary>

@@ -8,11 +8,13 @@ namespace RaftMQ.Broker.Publishing;
 /// pause. Thread-safe.
 /// </summary>
 /// <param name="maxMessages">The most messages that wait for their result.</param>
-/// <param name="maxBytes">The most bytes of these messages. A single message may be larger.</param>
-/// <param name="maxPausedBytes">The paused bytes above which publishers are not read. The virtual hosts share them.</param>
+/// <param name="maxBytes">The most bytes of the messages in flight. A single message may be larger.</param>
+/// <param name="maxPausedBytes">Above this many paused bytes, publishers are not read. The virtual hosts share the limit.</param>
 public sealed class PublishBudget(int maxMessages, long maxBytes, long maxPausedBytes)
 {
-    /// <summary>The window with its reserve. Its messages were read before the pause, and may come on top of the limit.</summary>
+    /// <summary>
+    /// The window plus its reserve. Messages in flight were read before a pause, so they may exceed the pause limit.
+    /// </summary>
     private readonly long _inFlightBytes = maxBytes * 3 / 2;
 
     private readonly Dictionary<uint, long> _pausedByHost = [];
@@ -39,7 +41,7 @@ public sealed class PublishBudget(int maxMessages, long maxBytes, long maxPaused
     }
 
     /// <summary>Counts paused messages, which are in memory already. A negative amount frees the memory.</summary>
-    /// <returns>False if the other connections had already passed the limit by more than what can be in flight.</returns>
+    /// <returns>False if the other connections already exceed the limit by more than the bytes that can be in flight.</returns>
     internal bool AddPaused(uint virtualHost, long bytes, long ofConnection)
     {
         lock (_pausedByHost)

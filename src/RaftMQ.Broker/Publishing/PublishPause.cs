@@ -5,21 +5,21 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// What the publishers of a connection share while the broker has no space for their messages (docs/decisions/0036): the pause
-/// buffer, the wait for space, and the notice to the client. Thread-safe.
+/// The state that a connection's publishers share while the broker has no space for their messages (docs/decisions/0036): the
+/// pause buffer, the wait for space, and the notification of the client. Thread-safe.
 /// </summary>
 internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
 {
-    /// <summary>How often a paused publisher looks for space.</summary>
+    /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The paused bytes of a connection at which its next publish is not read.</summary>
+    /// <summary>When a connection has this many paused bytes, its next publish is not read.</summary>
     private const long MaxBytes = 4 * 1024 * 1024;
 
-    /// <summary>The longest time between two attempts that go into the log.</summary>
+    /// <summary>The longest backoff between two retries. Each retry is written to the log.</summary>
     private const int MaxBackoffMs = 5_000;
 
-    /// <summary>The memory that must be free before an attempt. The message may go to several queues.</summary>
+    /// <summary>The memory that must be free before a retry, because the message may go to several queues.</summary>
     private const int MemoryMarginBytes = 16 * 1024;
 
     private readonly Lock _gate = new();
@@ -28,19 +28,21 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
 
     public PublishWindow Window => budget.Window;
 
-    /// <summary>The last known <see cref="VirtualHostInfo.Epoch"/>. An old value costs one more attempt.</summary>
+    /// <summary>The last known <see cref="VirtualHostInfo.Epoch"/>. A stale value costs one more attempt.</summary>
     public uint Epoch { get; set; }
 
-    /// <summary>The <see cref="Environment.TickCount64"/> at which a pause last kept the node from reading the client.</summary>
+    /// <summary>
+    /// When a pause last kept the node from reading the client's socket (<see cref="Environment.TickCount64"/>).
+    /// </summary>
     public long LastUnreadMs { get; private set; }
 
-    /// <summary>Whether the node had no memory for the paused messages. They are dropped then.</summary>
+    /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
     public bool HasOverflowed { get; private set; }
 
     /// <summary>Whether the next publish must wait in the socket.</summary>
     public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Id);
 
-    /// <summary>What the broker lacks, if the publisher must pause for it; otherwise null.</summary>
+    /// <summary>The resource that the broker lacks, if the publisher must pause; otherwise null.</summary>
     public static string? ShortageOf(RequestOutcome outcome, in RequestResult reply) => outcome switch
     {
         RequestOutcome.DiskFull => "disk",
@@ -50,7 +52,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         _ => $"space within the limits of the {(reply.Scope == LimitScope.VirtualHost ? "virtual host" : "cluster")}",
     };
 
-    /// <summary>The wait after another failed attempt, in milliseconds.</summary>
+    /// <summary>The exponential backoff after another failed attempt, in milliseconds.</summary>
     public static int NextBackoffMs(int lastMs) => Math.Clamp(2 * lastMs, (int)Tick.TotalMilliseconds, MaxBackoffMs);
 
     /// <summary>Counts the memory of paused messages. A negative amount frees the memory.</summary>
@@ -64,7 +66,9 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         }
     }
 
-    /// <summary>Tells the client of the pause, only once. Each call needs one <see cref="Unblock"/>.</summary>
+    /// <summary>
+    /// Notifies the client of the pause, unless it is blocked already. Pair each call with <see cref="Unblock"/>.
+    /// </summary>
     public void Block(string shortage)
     {
         lock (_gate)
@@ -87,8 +91,8 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         }
     }
 
-    /// <summary>Lets the connection's reader wait for a task, for one <see cref="Tick"/> at most.</summary>
-    /// <returns>False if the client has disconnected. Its consumers must end then, so the reader must stop waiting.</returns>
+    /// <summary>Waits for a task without reading from the client, for one <see cref="Tick"/> at most.</summary>
+    /// <returns>False if the client has disconnected. The reader must then stop waiting, so that the consumers end.</returns>
     public async ValueTask<bool> WaitUnreadAsync(Task task)
     {
         if (session.Client.IsDisconnected)
@@ -102,7 +106,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         return true;
     }
 
-    /// <summary>Whether an attempt is worth its place in the log. The state of this node decides.</summary>
+    /// <summary>Whether a retry may succeed, judged by this node's state. A retry that fails wastes space in the log.</summary>
     public async ValueTask<bool> MayHaveSpaceAsync(long bytes)
     {
         uint host = session.VirtualHost.Id;

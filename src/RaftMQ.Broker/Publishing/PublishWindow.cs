@@ -3,12 +3,12 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// Limits the messages in flight of all connections. Backpressure: a client that sends faster is read more slowly, and no message
-/// is refused. The messages of a throttled client stay in the window for long. So a connection with nothing in flight may
-/// overtake through a small reserve, of which each virtual host gets a part.
+/// Limits the messages in flight of all connections. Backpressure: a client that sends too fast is read more slowly, and no
+/// message is refused. The messages of a throttled client stay in the window for a long time. So a connection with nothing in
+/// flight may bypass the waiting connections through a small reserve, of which each virtual host gets a part.
 /// </summary>
 /// <param name="maxCount">The most messages, without the reserve.</param>
-/// <param name="maxBytes">The most bytes, but a single message may be larger. The reserve is half as large.</param>
+/// <param name="maxBytes">The most bytes, but a single message may be larger. The reserve is half this size.</param>
 internal sealed class PublishWindow(int maxCount, long maxBytes)
 {
     private readonly Lock _gate = new();
@@ -42,7 +42,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
         }
     }
 
-    /// <summary>Frees the space of a list that has its result.</summary>
+    /// <summary>Frees the space of a list whose result has arrived.</summary>
     public void Leave(RequestClient client, int count, int bytes)
     {
         lock (_gate)
@@ -65,7 +65,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
                 WakeFirst(first.Sender);
             }
 
-            // Senders that found the reserve full come first. Any other sender overtakes only when its own messages leave.
+            // Senders that found the reserve full come first. Other senders use the reserve only when their own messages leave.
             for (int i = hasOvertaken ? _turnedAway.Count : 0; i > 0; i--)
             {
                 Sender other = _turnedAway.Dequeue();
@@ -145,7 +145,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
 
         public int InFlight { get; set; }
 
-        /// <summary>Whether the sender also waits for the reserve.</summary>
+        /// <summary>Whether the sender found the reserve full, and also waits for space there.</summary>
         public bool IsTurnedAway { get; set; }
 
         /// <summary>The sender's list in the reserve, if any.</summary>

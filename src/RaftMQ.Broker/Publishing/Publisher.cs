@@ -9,13 +9,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together become one list: one
-/// request to the node. Messages that find no space are paused and retried until they are stored (docs/decisions/0036).
-/// The reader of the connection calls the methods. A background loop reports the results to the listener.
+/// Publishes a stream of messages in order, without waiting for each result. Messages that arrive together form one list, which
+/// is one request to the node. If the broker has no space, messages are paused and retried until they are stored
+/// (docs/decisions/0036). Only the reader of the connection calls the methods. A background loop reports the results to the
+/// listener.
 /// </summary>
 public sealed class Publisher
 {
-    /// <summary>The most bytes of a list. A larger message is a list of its own.</summary>
+    /// <summary>The maximum size of a list. A larger message is sent alone.</summary>
     internal const int MaxListBytes = 32 * 1024;
 
     private const int MaxListMessages = 256;
@@ -31,7 +32,9 @@ public sealed class Publisher
     private PublishChain _chain = new(0);
     private TaskCompletionSource? _idle;
 
-    /// <summary>Whether paused messages are being stored. New messages wait meanwhile, or the pause would never end.</summary>
+    /// <summary>
+    /// Whether paused messages are being stored. New messages wait meanwhile; otherwise the pause would never end.
+    /// </summary>
     private volatile bool _isCatchingUp;
 
     // Counts of messages. The reader writes the first count, and the background loop the second.
@@ -47,14 +50,14 @@ public sealed class Publisher
     /// <summary>Whether the listener has the results of all messages. Thread-safe.</summary>
     public bool IsIdle => _reported == _added;
 
-    /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> ends.</summary>
+    /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> completes.</summary>
     public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
 
     /// <summary>Pooled, because a list keeps up to 128 KiB, and a node has many more publishers than lists in use.</summary>
     internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
 
     /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
-    /// <returns>Ends when there is space for more. The memory of the message must stay valid until then.</returns>
+    /// <returns>Completes when there is space for more messages. The message's memory must stay valid until then.</returns>
     /// <inheritdoc cref="BrokerSession.CheckPublishAsync" path="/exception"/>
     public ValueTask PublishAsync(in NewMessage message)
     {
@@ -78,7 +81,7 @@ public sealed class Publisher
         return SubmitAsync(list);
     }
 
-    /// <summary>Ends when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
+    /// <summary>Completes when <see cref="MustWait"/> is false, or the client has disconnected.</summary>
     public async ValueTask WaitAsync()
     {
         await SendAsync();
@@ -99,7 +102,7 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>Submits the collected messages, and ends when the listener has the results of all messages.</summary>
+    /// <summary>Submits the collected messages, and completes when the listener has the results of all messages.</summary>
     /// <returns>False if the client has disconnected during a pause. Its messages keep waiting for space.</returns>
     public async ValueTask<bool> FlushAsync()
     {
@@ -119,7 +122,7 @@ public sealed class Publisher
         return true;
     }
 
-    /// <summary>No more messages follow. The background loop ends after the last result.</summary>
+    /// <summary>Signals that no more messages follow. The background loop ends after the last result.</summary>
     public void Complete() => _pending.Writer.TryComplete();
 
     private async ValueTask CollectLaterAsync(ValueTask check, NewMessage message)
@@ -165,7 +168,7 @@ public sealed class Publisher
     private PendingList Submit(in QueueRequest list) =>
         new(list, _session.Node.SubmitAsync(list, null, CancellationToken.None), IsSubmitted: true);
 
-    /// <summary>Call <see cref="SendAsync"/> first: a message that is only collected never gets a result.</summary>
+    /// <summary>Call <see cref="SendAsync"/> first: a message that is collected but not submitted never gets a result.</summary>
     private Task WhenReportedAsync()
     {
         lock (_gate)
@@ -213,8 +216,8 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>Publishes the paused messages again, one list at a time. Later messages join them.</summary>
-    /// <param name="shortage">What the broker lacks; null if the messages were only held back because of an old epoch.</param>
+    /// <summary>Retries the paused messages, one list at a time. Later messages are paused behind them.</summary>
+    /// <param name="shortage">What the broker lacks; null if the messages were paused only because of a stale epoch.</param>
     private async Task RetryAsync(PausedPublishes paused, string? shortage)
     {
         (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? MaxListMessages : 1, 0, false);
@@ -242,8 +245,8 @@ public sealed class Publisher
             _isCatchingUp &= paused.Count > 0;
             OnReported(done);
 
-            // A refused message takes space in the log, so an attempt is at most twice as large as the part last stored.
-            // An old epoch means that another publisher has just found no space.
+            // A refused message wastes space in the log. So a retry has at most twice as many messages as were last stored.
+            // A stale epoch means that another publisher has just found no space.
             mustWait = done < list.ListCount;
             maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, MaxListMessages);
             bool wasInVain = done == 0 && result.Outcome == RequestOutcome.Replied;
@@ -279,7 +282,7 @@ public sealed class Publisher
         return true;
     }
 
-    /// <summary>Pauses the later lists, and frees their places in the window. Their chain is broken, so none is stored.</summary>
+    /// <summary>Pauses the later lists, and frees their space in the window. Their chain is broken, so none was stored.</summary>
     /// <returns>Whether there is something to publish.</returns>
     private async ValueTask<bool> JoinAsync(PausedPublishes paused)
     {
@@ -356,7 +359,7 @@ public sealed class Publisher
 
     private void Report(in MessageContent message, RequestOutcome outcome, RequestResult reply)
     {
-        // One full queue makes the message refused, although other queues may have stored it.
+        // If one queue is full, the message counts as refused, although other queues may have stored it.
         reply = reply is { Refusal: Refusal.None, FullQueue: not null } ? reply with { Refusal = Refusal.QueueFull } : reply;
         if (outcome == RequestOutcome.Replied && reply.Refusal == Refusal.None)
         {
@@ -375,21 +378,21 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>A class: the queue of each publisher has room for 32 lists, and as structs they took 9 KiB.</summary>
-    /// <param name="IsSubmitted">False if the list arrived during a pause. It has no result then.</param>
+    /// <summary>A class, not a struct: each publisher's channel has room for 32 lists, which needed 9 KiB as structs.</summary>
+    /// <param name="IsSubmitted">False if the list arrived during a pause. The list then has no result.</param>
     private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);
 }
 
 /// <summary>Receives the results of a <see cref="Publisher"/>, in the order of its messages and one call at a time.</summary>
 public interface IPublishListener
 {
-    /// <summary>Whether the client can get no more results. The publisher then drops its paused messages.</summary>
+    /// <summary>Whether the client can no longer receive results. The publisher then drops its paused messages.</summary>
     bool IsClosing { get; }
 
     /// <summary>The next messages are on the disks of a majority.</summary>
     void OnStored(int count);
 
-    /// <summary>The next message had to be routed, and matched no queue.</summary>
+    /// <summary>The next message was mandatory, and matched no queue.</summary>
     void OnUnroutable(in MessageContent message);
 
     /// <summary>
@@ -401,6 +404,6 @@ public interface IPublishListener
     /// <summary>Paused messages were dropped. They get no result.</summary>
     void OnDropped();
 
-    /// <summary>No further result is ready, so the listener should send the results that it has combined.</summary>
+    /// <summary>No further result is ready, so the listener should send the results that it has buffered.</summary>
     void Flush();
 }

@@ -1,22 +1,18 @@
 namespace RaftMQ.Broker.Security;
 
-/// <summary>
-/// Who may log in on this node beside the stored users, and the limits of logins.
-/// </summary>
+/// <summary>Who may log in on this node besides the stored users, and the limits of logins.</summary>
 public sealed record AccessOptions
 {
     /// <summary>From where <see cref="Login.Guest"/> may log in.</summary>
     public GuestAccess Guest { get; init; } = GuestAccess.Loopback;
 
     /// <summary>
-    /// The hash of the password of the first administrator; null for none. It is only used if the
-    /// cluster has never had one.
+    /// The password hash of the first administrator; null for none. Ignored once the cluster has had a first administrator.
     /// </summary>
     public string? AdminPasswordHash { get; init; }
 
     /// <summary>
-    /// Verifies a JWT of an OpenID Connect provider, and returns null if it is not valid. Null if
-    /// there is no provider.
+    /// Verifies a JWT of an OpenID Connect provider, and returns null for an invalid JWT. Null without a provider.
     /// </summary>
     public Func<string, Task<OpenIdLogin?>>? VerifyOpenId { get; init; }
 
@@ -35,7 +31,7 @@ public sealed record AccessOptions
     /// <summary>The most AMQP channels of one user on this node.</summary>
     public int MaxChannelsPerUser { get; init; } = 32_768;
 
-    /// <summary>The work of hashing a password. Only tests lower it.</summary>
+    /// <summary>The PBKDF2 iterations of a password hash. Only tests lower the value.</summary>
     public int PasswordIterations { get; init; } = PasswordHash.Iterations;
 }
 
@@ -52,7 +48,5 @@ public enum GuestAccess
     Anywhere,
 }
 
-/// <summary>What a valid JWT says.</summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="ExpiresAt">When it ends.</param>
+/// <summary>The user name and the expiry time of a valid JWT.</summary>
 public sealed record OpenIdLogin(string User, DateTimeOffset ExpiresAt);

@@ -13,7 +13,7 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Records who has changed what from where, and what was refused.</summary>
 public sealed partial class AuditLog
 {
-    /// <summary>The category of its log lines.</summary>
+    /// <summary>The logger category of the audit log.</summary>
     public const string Category = "RaftMQ.Audit";
 
     private const int LongestText = 4_000;
@@ -22,7 +22,7 @@ public sealed partial class AuditLog
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
 
-    /// <summary>Two limits, so that a flood of strangers does not hide attacks on users.</summary>
+    /// <summary>Two rate limits, so that a flood of unknown user names does not hide attacks on existing users.</summary>
     private readonly LogLimiter _ofStrangers;
     private readonly LogLimiter _ofUsers;
 
@@ -33,18 +33,14 @@ public sealed partial class AuditLog
         _ofUsers = new LogLimiter(RefusalsPerSecond, TimeSpan.FromSeconds(1), clock);
     }
 
-    /// <summary>Records a request that is no operation on the queues.</summary>
-    /// <param name="caller">Its client.</param>
-    /// <param name="action">What it has asked for.</param>
-    /// <param name="target">What that was about.</param>
-    /// <param name="outcome">How it has ended.</param>
+    /// <summary>Records a request that is not an operation of the queue engine.</summary>
+    /// <param name="action">What the client has requested.</param>
+    /// <param name="target">The object of the request.</param>
     public void Record(Caller caller, string action, string target, string outcome) =>
         Write(caller, action, target, "", outcome);
 
-    /// <summary>Records a refusal. The next line counts those beyond 20 in a second.</summary>
-    /// <param name="user">The user that the client names; null if there is none.</param>
-    /// <param name="address">Its address.</param>
-    /// <param name="problem">What it was told.</param>
+    /// <summary>Records a refusal. Rate limit: 20 a second. The next logged line counts the omitted refusals.</summary>
+    /// <param name="user">The user that the client names; null for none.</param>
     public void RecordRefusal(string? user, IPAddress address, Problem problem)
     {
         if ((user is null ? _ofStrangers : _ofUsers).MayLog(out int omitted))
@@ -54,14 +50,14 @@ public sealed partial class AuditLog
         }
     }
 
-    /// <summary>Warns that a user has got a password that is easy to guess.</summary>
+    /// <summary>Warns that a user was given a short password.</summary>
     public void RecordShortPassword(string user) => LogShortPassword(_logger, OneLine(user), UserRules.MinPasswordLength);
 
     /// <summary>Records that the node has created the first administrator.</summary>
     internal void RecordFirstAdmin() => LogChange(
         _logger, CertificateLogin.NodeName, IPAddress.Loopback, "admin.hash", "set-user", "admin, role admin", "", "done");
 
-    /// <summary>Records an operation that has changed something, or may have.</summary>
+    /// <summary>Records an operation that has changed something, or whose outcome is unknown.</summary>
     internal void Record(Caller caller, IOperation operation, in OperationResult result)
     {
         AuditedChange change = operation.ChangeOf(result.Reply);
@@ -94,7 +90,7 @@ public sealed partial class AuditLog
     /// <summary>For example <c>declare-queue</c>.</summary>
     private static string KebabCase(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 
-    /// <summary>Clients choose these texts, and must not write log lines of their own.</summary>
+    /// <summary>Prevents log injection: clients choose these texts.</summary>
     private static string OneLine(string text) =>
         string.Concat(text.Take(LongestText).Select(character => char.IsControl(character) ? '?' : character));
 

@@ -12,8 +12,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// A client that has logged in. Protocols let it check each request of the client with
-/// <see cref="IOperation.MissingPermission"/>. Each check uses the users as they are then.
+/// A client that has logged in. Checks each request of the client with <see cref="IOperation.MissingPermission"/>. Each check
+/// uses the current users and permissions.
 /// </summary>
 public sealed class Caller
 {
@@ -21,23 +21,23 @@ public sealed class Caller
 
     internal Caller(MessageBroker access, Login login, IPAddress address) => (_access, Login, Address) = (access, login, address);
 
-    /// <summary>Who it is.</summary>
+    /// <summary>The user, and how the client has authenticated.</summary>
     public Login Login { get; }
 
-    /// <summary>Where it is.</summary>
+    /// <summary>The client's IP address.</summary>
     public IPAddress Address { get; }
 
-    /// <summary>Its role; null if its login has ended.</summary>
+    /// <summary>The user's current role; null if the login has ended.</summary>
     public UserRole? Role => Current?.Role;
 
-    /// <summary>The limits of its user. The guest has none.</summary>
+    /// <summary>The user's limits. The guest has no limits.</summary>
     public ResourceLimits Limits =>
         Login.IsBuiltIn ? ResourceLimits.None : _access.Accounts.Latest.FindUser(Login.User)?.Limits ?? ResourceLimits.None;
 
-    /// <summary>See <see cref="User.Tags"/>. The guest has none.</summary>
+    /// <summary>See <see cref="User.Tags"/>. The guest has no tags.</summary>
     public string? Tags => Login.IsBuiltIn ? null : _access.Accounts.Latest.FindUser(Login.User)?.Tags;
 
-    /// <summary>Changes whenever a user, a permission or a token does.</summary>
+    /// <summary>Changes whenever a user, a permission or a token changes.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 
     private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
@@ -45,14 +45,14 @@ public sealed class Caller
         : null;
 
     /// <summary>
-    /// The request key as the cluster stores it. Each user has keys of its own, because a key gives
-    /// access to the result of its request.
+    /// The idempotency key as the cluster stores it. Keys are scoped to the user, because a key gives access to the result of its
+    /// request.
     /// </summary>
     /// <param name="key">The key that the client has sent.</param>
     public byte[] KeyOf(byte[] key) =>
         Login.Method == LoginMethod.Guest ? key : SHA256.HashData([.. Encoding.UTF8.GetBytes(Login.User), 0, .. key]);
 
-    /// <summary>This client with a login that outlasts a change of its password, as a connection to RabbitMQ does.</summary>
+    /// <summary>A copy of this caller whose login survives a password change, as a connection to RabbitMQ does.</summary>
     public Caller ForConnection() =>
         Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordHash = null }, Address) : this;
 
@@ -60,41 +60,41 @@ public sealed class Caller
     internal QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 
     /// <summary>
-    /// Whether its messages may have this <c>user_id</c>: its own name, or any with the tag <c>impersonator</c>.
+    /// Whether the client may publish with this <c>user_id</c>: its own name, or any name with the tag <c>impersonator</c>.
     /// </summary>
     public bool MayPublishAs(string user) => user == Login.User || Tags?.Split(',').Contains(UserRules.Impersonator) == true;
 
-    /// <summary>Whether it has a permission in a virtual host.</summary>
+    /// <summary>Whether the client has a permission in a virtual host.</summary>
     public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;
 
-    /// <summary>Whether it may see the queues and exchanges of a virtual host.</summary>
+    /// <summary>Whether the client may see the queues and exchanges of a virtual host.</summary>
     public bool MaySee(uint virtualHost) => Role >= UserRole.Monitor || MayUse(virtualHost);
 
-    /// <summary>Whether it has the read permission for a queue.</summary>
+    /// <summary>Whether the client has the read permission for a queue.</summary>
     public bool MayRead(QueueName queue) =>
         Current is { } rights && rights.Missing(Access.Read, "queue", queue.VirtualHost, queue.Utf8) is null;
 
-    /// <summary>Whether it has the configure permission for an exchange.</summary>
+    /// <summary>Whether the client has the configure permission for an exchange.</summary>
     public bool MayConfigureExchange(uint virtualHost, Utf8Text name) =>
         Current is { } rights && rights.Missing(Access.Configure, "exchange", virtualHost, name.Bytes) is null;
 
     /// <summary>Requires a role.</summary>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <exception cref="ProblemException">The user lacks the role, or the login has ended.</exception>
     public ValueTask RequireAsync(UserRole role, CancellationToken cancellation) =>
         RequireAsync(role, static (rights, needed) => rights.MissingRole(needed), cancellation);
 
     /// <summary>Requires a permission in a virtual host.</summary>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <exception cref="ProblemException">Access is denied.</exception>
     public ValueTask RequireVirtualHostAsync(uint virtualHost, CancellationToken cancellation) =>
         RequireAsync(virtualHost, static (rights, host) => rights.MissingVirtualHost(host), cancellation);
 
     /// <summary>Requires the read permission for a queue.</summary>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <exception cref="ProblemException">Access is denied.</exception>
     public ValueTask RequireReadAsync(QueueName queue, CancellationToken cancellation) => RequireAsync(
         queue, static (rights, name) => rights.Missing(Access.Read, "queue", name.VirtualHost, name.Utf8), cancellation);
 
-    /// <summary>Requires what an operation needs.</summary>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <summary>Requires the permissions that an operation needs.</summary>
+    /// <exception cref="ProblemException">Access is denied.</exception>
     internal async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
     {
         Func<uint, QueueName?> queues = await _access.QueueIds.FindAsync(operation, cancellation);
@@ -104,26 +104,20 @@ public sealed class Caller
             cancellation);
     }
 
-    /// <summary>Requires what a request with one operation needs.</summary>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <summary>Requires the permissions that a request with one operation needs.</summary>
+    /// <exception cref="ProblemException">Access is denied.</exception>
     internal ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
 
-    /// <summary>
-    /// Checks a request with one operation, carries it out, and records a change.
-    /// </summary>
-    /// <param name="request">The request.</param>
-    /// <param name="cancellation">The client has gone.</param>
-    /// <exception cref="ProblemException">It is refused.</exception>
+    /// <summary>Checks the permissions of a request with one operation, executes the request, and audits a change.</summary>
+    /// <exception cref="ProblemException">Access is denied.</exception>
     internal ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
         Role == UserRole.Admin && !OperationTraits.Of(request.Kind).IsAudited
             ? _access.Node.SubmitAsync(AsSender(request), cancellation)
             : SubmitAsync(request, null, cancellation);
 
     /// <inheritdoc cref="SubmitAsync(QueueRequest, CancellationToken)"/>
-    /// <param name="request">The request.</param>
-    /// <param name="consumer">The consumer that it subscribes or cancels, or null.</param>
-    /// <param name="cancellation">The client has gone.</param>
+    /// <param name="consumer">The consumer that the request subscribes or cancels, or null.</param>
     internal async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
     {

@@ -1,14 +1,13 @@
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// The certificate that a client has shown. The listener has verified it, and sets this as a
-/// feature of the connection. A connection without a valid certificate has no such feature.
+/// A client certificate that the listener has verified. The listener sets this record as a feature of the connection. A
+/// connection without a valid certificate lacks the feature.
 /// </summary>
-/// <param name="Name">Its common name, which is the name of a user.</param>
-/// <param name="IsNode">Whether it is the certificate of a node of this cluster.</param>
-/// <param name="ExpiresAt">When it ends.</param>
+/// <param name="Name">The certificate's common name, which is a user name.</param>
+/// <param name="IsNode">Whether the certificate belongs to a node of this cluster.</param>
 public sealed record CertificateLogin(string Name, bool IsNode, DateTimeOffset ExpiresAt)
 {
-    /// <summary>The common name of all certificates of nodes.</summary>
+    /// <summary>The common name of all node certificates.</summary>
     public const string NodeName = "raftmq-node";
 }

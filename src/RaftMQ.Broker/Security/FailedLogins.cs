@@ -6,9 +6,9 @@ using RaftMQ.Node.Connections;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Limits how fast passwords can be guessed. It counts the failed logins of each minute: for each
-/// address, for each user, and for each pair of both. A pair that has logged in before is only
-/// blocked by its own failures, so strangers elsewhere cannot lock it out.
+/// Rate-limits password guessing. Counts the failed logins of each minute by address, by user, and by pair of address and user. A
+/// pair that has logged in before is blocked only by its own failures, so an attacker at another address cannot lock the user
+/// out.
 /// </summary>
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
@@ -18,16 +18,15 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
-    /// <summary>How many guesses are being verified, with the same keys as failures.</summary>
+    /// <summary>The open guesses: how many passwords are being verified now. The keys are the same as for failures.</summary>
     private readonly Dictionary<(IPAddress? Address, string? User), int> _open = [];
 
-    /// <summary>Completes when the next open guess ends; null if there is none.</summary>
+    /// <summary>Completes when the next open guess ends; null if no guess is open.</summary>
     private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
 
-    /// <summary>Ends a login that may not be tried now.</summary>
-    /// <param name="address">The address of the client.</param>
-    /// <param name="user">The user that it names; null for none.</param>
+    /// <summary>Refuses a login that is blocked now.</summary>
+    /// <param name="user">The user that the client names; null for none.</param>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public void RequireNotBlocked(IPAddress address, string? user)
     {
@@ -53,9 +52,9 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     }
 
     /// <summary>
-    /// Waits while the open guesses would reach a limit if they all failed. A known password is
-    /// accepted at once, so a client could otherwise try many before the first one has counted.
-    /// Threads that pass here at the same moment can each try one known password more.
+    /// Waits while the open guesses would reach a limit if they all failed. A cached password is accepted without hashing, so a
+    /// client could otherwise try many passwords before the first failure is counted. Threads that pass this check at the same
+    /// moment can each try one extra password against the cache.
     /// </summary>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public async ValueTask WaitForOpenGuessesAsync(IPAddress address, string user, CancellationToken cancellation)
@@ -77,9 +76,8 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    /// <summary>The node begins to verify a password.</summary>
-    /// <returns>False if other guesses have begun since the wait, and this one must wait
-    /// again.</returns>
+    /// <summary>Opens a guess: the node begins to verify a password.</summary>
+    /// <returns>False if other guesses have begun since the wait. The caller must then wait again.</returns>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public bool TryBeginGuess(IPAddress address, string user)
     {
@@ -96,7 +94,7 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    /// <summary>The password is verified. If it was wrong, that is recorded already.</summary>
+    /// <summary>Closes a guess after the verification. If the password was wrong, record the failure first.</summary>
     public void EndGuess(IPAddress address, string user)
     {
         lock (_gate)

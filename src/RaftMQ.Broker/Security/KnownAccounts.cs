@@ -7,24 +7,23 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// The users as this node knows them. What they permit costs no message between nodes. Before
-/// something is refused, the node asks the cluster, so a new permission works at once on all nodes.
+/// This node's copy of the users. A permitted request needs no message between nodes. Before a refusal, the node reads the users
+/// from the cluster, so a new permission works at once on all nodes.
 /// </summary>
-/// <param name="queues">The node.</param>
 /// <param name="adminPasswordHash">See <see cref="AccessOptions.AdminPasswordHash"/>.</param>
-/// <param name="audit">Is told of the first administrator.</param>
+/// <param name="audit">Records the creation of the first administrator.</param>
 internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordHash, AuditLog audit)
 {
     /// <summary>
-    /// How long after it was last caught up a node trusts its state. A node that is cut off, or
-    /// replays its log, may know users that were removed.
+    /// How long a node trusts its state after it was last caught up. A node that is cut off, or replays its log, may still know
+    /// users that were removed.
     /// </summary>
     private const int TrustedMs = 1_000;
 
     private readonly Lock _gate = new();
     private volatile Accounts _read = Accounts.Empty;
 
-    /// <summary>The newest that this node has seen. Never waits.</summary>
+    /// <summary>The newest accounts that this node has seen. Never waits.</summary>
     public Accounts Latest
     {
         get
@@ -38,11 +37,11 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
     public bool IsRecent => queues.Status is var status
         && (status.IsCaughtUp || Environment.TickCount64 - status.CaughtUpAtMs < TrustedMs);
 
-    /// <summary>Whether the node knows a leader that it could ask.</summary>
+    /// <summary>Whether the node knows a leader, which a linearizable read needs.</summary>
     public bool HasLeader => queues.Status.Leader is not null;
 
-    /// <summary>Asks the cluster. If it lacks its first administrator, creates it.</summary>
-    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    /// <summary>Reads the accounts from the cluster. Creates the first administrator if the cluster has never had one.</summary>
+    /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<Accounts> ReadAsync(CancellationToken cancellation)
     {
         Accounts accounts = await ReadAsync(state => state.Accounts, cancellation);
@@ -70,7 +69,7 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
     }
 
     /// <summary>Reads the state. The read is linearizable.</summary>
-    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation)
     {
         ReadResult<TValue> result = await queues.ReadAsync(read, cancellation);

@@ -2,26 +2,22 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>
-/// The proof that a client is a user. It ends when its secret is no longer valid.
-/// </summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="Method">How the client has proved it.</param>
+/// <summary>The proof that a client is a certain user. A login ends when its secret is no longer valid.</summary>
 public sealed record Login(string User, LoginMethod Method)
 {
-    /// <summary>The user that needs no setup. It is an administrator, and is not stored.</summary>
+    /// <summary>The built-in user that needs no setup. The guest is an administrator, and is not stored.</summary>
     public static Login Guest { get; } = new("guest", LoginMethod.Guest);
 
-    /// <summary>When it ends.</summary>
+    /// <summary>When the login expires.</summary>
     public DateTimeOffset ExpiresAt { get; init; } = DateTimeOffset.MaxValue;
 
-    /// <summary>The id of its token, if it has one.</summary>
+    /// <summary>The id of the token, for a login with a token.</summary>
     public string? TokenId { get; init; }
 
-    /// <summary>Whether it needs no stored user. Then it is an administrator.</summary>
+    /// <summary>Whether the login needs no stored user. A built-in login has the role admin.</summary>
     internal bool IsBuiltIn => Method is LoginMethod.Guest or LoginMethod.NodeCertificate;
 
-    /// <summary>The hash that its password fits, if it has one.</summary>
+    /// <summary>The password hash that the login depends on, if any. The login ends when the user's hash changes.</summary>
     internal string? PasswordHash { get; init; }
 
     /// <summary>The role of the user now; null if the login has ended.</summary>

@@ -17,8 +17,8 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
     private readonly Lock _gate = new();
     private readonly MinuteCounts<string> _logins = new(clock);
 
-    /// <summary>Waits until no other login or logout of the user is under way.</summary>
-    /// <exception cref="ProblemException">Too many wait.</exception>
+    /// <summary>Waits until no other login or logout of the user is in progress.</summary>
+    /// <exception cref="ProblemException">Too many logins or logouts of the user are waiting.</exception>
     public static async Task<RateLimitLease> WaitForTurnAsync(string user, CancellationToken cancellation)
     {
         RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);

@@ -5,24 +5,19 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>
-/// Tokens that users get for their password, so that a browser need not keep it (decision 25).
-/// </summary>
-/// <param name="access">The access control of the node.</param>
+/// <summary>Tokens that users get in exchange for their password, so that a browser need not keep it (decision 25).</summary>
 internal sealed class LoginTokens(MessageBroker access)
 {
-    /// <summary>Every user can create them, and must not fill the table of tokens.</summary>
+    /// <summary>Every user can create login tokens, and must not be able to fill the token table.</summary>
     private const int MaxPerUser = 10;
 
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
 
     private readonly LoginTokenLimits _limits = new(access.Clock);
 
-    /// <summary>Creates a token, and revokes the oldest ones of the user beyond ten.</summary>
-    /// <returns>Null if the caller has not shown a password. So a token cannot renew
-    /// itself.</returns>
-    /// <exception cref="ProblemException">The cluster cannot answer now, or the user logs in too
-    /// often.</exception>
+    /// <summary>Creates a token. Revokes the user's oldest login tokens, so that at most ten exist.</summary>
+    /// <returns>Null unless the caller has logged in with a password. So a token cannot renew itself.</returns>
+    /// <exception cref="ProblemException">The cluster is unavailable, or the user logs in too often.</exception>
     public async Task<(Token Stored, string Text)?> CreateAsync(Caller caller, CancellationToken cancellation)
     {
         if (caller.Login is not { Method: LoginMethod.Password, PasswordHash: { } passwordHash, User: var user })
@@ -30,7 +25,7 @@ internal sealed class LoginTokens(MessageBroker access)
             return null;
         }
 
-        // One at a time, and the old ones go first. So many requests cannot exceed the limit.
+        // One login at a time, and old tokens are revoked first. So concurrent requests cannot exceed the limit.
         using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.Accounts.ReadAsync(cancellation);
         _limits.CountLogin(user);
@@ -46,8 +41,8 @@ internal sealed class LoginTokens(MessageBroker access)
             : (stored, text);
     }
 
-    /// <summary>Revokes the token of the caller, if it is one of these.</summary>
-    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    /// <summary>Revokes the caller's token, if it is a login token.</summary>
+    /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async Task RevokeAsync(Caller caller, CancellationToken cancellation)
     {
         if (caller.Login.TokenId is { } id && TokenText.IsOfLogin(id))

@@ -7,7 +7,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>Finds out who a client is.</summary>
+/// <summary>Authenticates clients.</summary>
 internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
 {
     private static readonly PartitionedRateLimiter<IPAddress> _turns = PartitionedRateLimiter.Create<IPAddress, IPAddress>(
@@ -15,8 +15,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
 
     private readonly FailedLogins _failures = new(options, clock);
 
-    /// <summary>Verifies what a client shows.</summary>
-    /// <exception cref="ProblemException">It is refused, or cannot be verified now.</exception>
+    /// <summary>Verifies a client's credentials.</summary>
+    /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
     public ValueTask<Login> VerifyAsync(in Credentials shown, CancellationToken cancellation) => shown switch
     {
         { Secret: null, Certificate: { IsNode: true } node } => ValueTask.FromResult(
@@ -42,7 +42,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private async ValueTask<Login> VerifyPasswordAsync(
         Credentials shown, string name, string password, CancellationToken cancellation)
     {
-        // The name is a key of the counted failures, so it must be short.
+        // Truncate the name, because it becomes a key of the failure counts.
         name = name[..Math.Min(name.Length, QueueName.MaxBytes + 1)];
         if (!MayUseLatest(shown))
         {
@@ -63,8 +63,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     }
 
     /// <summary>
-    /// Verifies a password in the same way for all names. It continues if the client goes: the
-    /// client has seen that the answer did not come at once, so a wrong password must count.
+    /// Verifies a password in the same way for known and unknown names. Continues if the client disconnects: the delay has
+    /// already told the client that the guess missed the cache, so a wrong password must be counted.
     /// </summary>
     private async Task<User> VerifyGuessAsync(Credentials shown, string name, string password, bool isKnownAsWrong)
     {
@@ -78,7 +78,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         {
             User? user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
 
-            // One of each network at a time, so a stranger delays others by one hash only.
+            // Hash one password at a time for each client network. So an attacker delays others by only one hash.
             using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(shown.Address));
             isWrong = !await passwords.VerifyAsync(user, password);
             return isWrong ? throw Refused("the user or the password is wrong") : user!;
@@ -95,8 +95,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     }
 
     /// <summary>
-    /// Verifies a token, a JWT or a certificate. Nobody can guess these, so a valid one is never
-    /// blocked. A wrong one from a blocked address causes no more work for the cluster.
+    /// Verifies a token, a JWT or a certificate. These credentials cannot be guessed, so valid credentials are never blocked.
+    /// Invalid credentials from a blocked address are refused without a read from the cluster.
     /// </summary>
     private async ValueTask<Login> VerifyProofAsync(Credentials shown, CancellationToken cancellation)
     {

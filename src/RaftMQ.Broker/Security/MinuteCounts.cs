@@ -1,9 +1,6 @@
 namespace RaftMQ.Broker.Security;
 
-/// <summary>
-/// Counts events for each key, and forgets all counts a minute after the first event. The caller
-/// must hold a lock.
-/// </summary>
+/// <summary>Counts events by key, and resets all counts a minute after the first event. The caller must hold a lock.</summary>
 internal sealed class MinuteCounts<TKey>(TimeProvider clock)
     where TKey : notnull
 {
@@ -15,14 +12,14 @@ internal sealed class MinuteCounts<TKey>(TimeProvider clock)
     /// <summary>How many keys have a count.</summary>
     public int Keys => _counts.Count;
 
-    /// <summary>The time until the counts are forgotten, rounded up.</summary>
+    /// <summary>The seconds until the counts are reset, rounded up.</summary>
     public int RestSeconds => (int)Math.Ceiling((_minute - clock.GetElapsedTime(_began)).TotalSeconds);
 
     public int this[TKey key] => _counts.GetValueOrDefault(key);
 
     public void Add(TKey key) => _counts[key] = this[key] + 1;
 
-    /// <summary>Forgets the counts of a minute that is over. Call it before the others.</summary>
+    /// <summary>Resets the counts if the minute is over. Call this before any other member.</summary>
     public void Update()
     {
         if (_counts.Count == 0 || clock.GetElapsedTime(_began) >= _minute)

@@ -3,13 +3,10 @@ using System.Security.Cryptography;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>
-/// Hashes passwords with PBKDF2 (RFC 8018). A hash is a text of the form
-/// <c>pbkdf2-sha256$iterations$salt$hash</c>.
-/// </summary>
+/// <summary>Hashes passwords with PBKDF2 (RFC 8018). A hash has the form <c>pbkdf2-sha256$iterations$salt$hash</c>.</summary>
 public static class PasswordHash
 {
-    /// <summary>What OWASP's "Password Storage Cheat Sheet" asks for with SHA-256.</summary>
+    /// <summary>The iteration count that OWASP's "Password Storage Cheat Sheet" recommends for SHA-256.</summary>
     public const int Iterations = 600_000;
 
     private const string Algorithm = "pbkdf2-sha256";
@@ -17,16 +14,15 @@ public static class PasswordHash
     private const int SaltBytes = 16;
     private const int HashBytes = 32;
 
-    /// <summary>Hashes a password with a new salt. That takes 0.1 s or more.</summary>
-    /// <param name="password">The password.</param>
-    /// <param name="iterations">Fewer than the default are for tests.</param>
+    /// <summary>Hashes a password with a new salt. Takes 0.1 s or more.</summary>
+    /// <param name="iterations">Only tests use fewer than the default.</param>
     public static string Of(string password, int iterations = Iterations)
     {
         byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes);
         return Format(iterations, salt, Derive(password, salt, iterations));
     }
 
-    /// <summary>A hash that no password fits. Checking it takes as long as any other.</summary>
+    /// <summary>A dummy hash that no password matches. Checking it takes as long as checking a real hash.</summary>
     /// <param name="iterations">As in <see cref="Of"/>.</param>
     public static string OfNothing(int iterations = Iterations) =>
         Format(iterations, RandomNumberGenerator.GetBytes(SaltBytes), RandomNumberGenerator.GetBytes(HashBytes));
@@ -34,7 +30,7 @@ public static class PasswordHash
     /// <summary>Whether a text has the form of a hash.</summary>
     public static bool IsValid(string hash) => Parse(hash) is not null;
 
-    /// <summary>Whether a password fits a hash. That takes as long as <see cref="Of"/>.</summary>
+    /// <summary>Whether a password matches a hash. Takes as long as <see cref="Of"/>.</summary>
     public static bool Matches(string password, string hash) =>
         Parse(hash) is var (iterations, salt, expected)
         && CryptographicOperations.FixedTimeEquals(Derive(password, salt, iterations), expected);

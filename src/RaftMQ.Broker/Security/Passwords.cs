@@ -7,26 +7,22 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Hashes and verifies passwords, one at a time and on a thread of its own, so that logins never
-/// take more than one core. A password that was right once is recognised at once.
+/// Hashes and verifies passwords, one at a time and on a separate thread, so that logins never use more than one core. Verified
+/// passwords are cached, so later logins are fast.
 /// </summary>
 /// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
 internal sealed class Passwords(int iterations)
 {
-    /// <summary>The limits of connections and of failed logins bound how many wait.</summary>
+    /// <summary>The queue has no limit of its own: the limits of connections and of failed logins bound its length.</summary>
     private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = int.MaxValue });
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
 
-    /// <summary>
-    /// For each stored hash, a fast hash of its password. An entry goes when the stored hash does.
-    /// </summary>
+    /// <summary>Caches a fast hash of the password for each stored hash. An entry is evicted with its stored hash.</summary>
     private readonly ConditionalWeakTable<string, byte[]> _verified = [];
 
-    /// <summary>
-    /// Compares a password with the one that was verified for a user; null if none was.
-    /// </summary>
+    /// <summary>Whether a password equals the user's cached password; null if no password is cached.</summary>
     public bool? IsVerified(User? user, string password)
     {
         byte[] fast = FastHashOf(password);
@@ -36,11 +32,9 @@ internal sealed class Passwords(int iterations)
     }
 
     /// <summary>
-    /// Verifies a password. That takes the same time for an unknown user, one without a password,
-    /// and a wrong password.
+    /// Verifies a password. Takes the same time for an unknown user, a user without a password, and a wrong password.
     /// </summary>
-    /// <param name="user">The user; null if it is unknown.</param>
-    /// <param name="password">The password.</param>
+    /// <param name="user">Null for an unknown user.</param>
     public async Task<bool> VerifyAsync(User? user, string password)
     {
         using RateLimitLease turn = await _turn.AcquireAsync();

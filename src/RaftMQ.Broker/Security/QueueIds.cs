@@ -6,11 +6,9 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Finds the names of queues by their numbers. A receipt has the number, and a client could write
-/// that of another queue into it. Numbers wrap after 2³² queues, which takes hours at least,
-/// so a name is cached for a few minutes.
+/// Resolves queue ids to names, for permission checks. A receipt contains the queue id, and a client could forge the id of
+/// another queue. Ids wrap around after 2³² queues, which takes hours at least, so a name can be cached for a few minutes.
 /// </summary>
-/// <param name="accounts">Reads the state.</param>
 internal sealed class QueueIds(KnownAccounts accounts)
 {
     private const int MaxKept = 100_000;
@@ -19,8 +17,8 @@ internal sealed class QueueIds(KnownAccounts accounts)
     private readonly ConcurrentDictionary<uint, QueueName> _kept = [];
     private long _clearedMs;
 
-    /// <summary>Finds the queues that an operation settles. A deleted one has no name.</summary>
-    /// <exception cref="ProblemException">The cluster cannot answer now.</exception>
+    /// <summary>Resolves the names of the queues that an operation settles. A deleted queue resolves to null.</summary>
+    /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<Func<uint, QueueName?>> FindAsync(IOperation operation, CancellationToken cancellation)
     {
         IReadOnlyList<Settle> settles = operation switch

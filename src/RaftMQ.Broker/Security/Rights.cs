@@ -7,18 +7,14 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// What a user may do at one moment. Each method returns what is missing, in words for the client,
-/// or null if nothing is.
+/// What a user may do at one moment. Each check returns the missing right as text for the client, or null if permitted.
 /// </summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="Role">Its role.</param>
-/// <param name="Accounts">Its permissions are among these.</param>
 internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts) : IRights
 {
-    /// <summary>A pattern that needs longer for a name does not fit it.</summary>
+    /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
     private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>An entry goes when its pattern leaves the state.</summary>
+    /// <summary>Caches compiled patterns. An entry is evicted when its pattern leaves the state.</summary>
     private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
 
     /// <summary>The names of the queues that the checked operation settles; see <see cref="QueueIds"/>.</summary>
@@ -27,7 +23,7 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     public bool MayPublishWithQueuePermission => Accounts.FindUser(User)?.Tags is null;
 
     /// <summary>Compiles a pattern.</summary>
-    /// <exception cref="ArgumentException">It is not a regular expression.</exception>
+    /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
     public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
 
     public QueueName? NameOfSettledQueue(uint id) => SettledQueues!(id);

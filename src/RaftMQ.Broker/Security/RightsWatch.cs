@@ -7,8 +7,7 @@ public static class RightsWatch
     public static TimeSpan Interval { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Calls a check each second, until the timer is disposed.</summary>
-    /// <param name="caller">The client.</param>
-    /// <param name="check">Ends what the client may no longer do.</param>
+    /// <param name="check">Stops whatever the client is no longer permitted to do.</param>
     /// <returns>Null for the guest, whose rights never end.</returns>
     public static Timer? Start(Caller caller, Action check) =>
         caller.Login.Method == LoginMethod.Guest ? null : new Timer(_ => check(), null, Interval, Interval);

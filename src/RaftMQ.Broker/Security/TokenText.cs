@@ -6,8 +6,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// A token as a client has it: <c>rmq_</c>, the id, <c>_</c> and the secret. The secret has 256
-/// random bits, so a fast hash is enough.
+/// The text of a token, as a client sends it: <c>rmq_</c>, the id, <c>_</c> and the secret. The secret has 256 random bits, so a
+/// fast hash is enough.
 /// </summary>
 public static class TokenText
 {
@@ -16,22 +16,16 @@ public static class TokenText
     private const int IdLength = 16;
     private const int SecretLength = 64;
 
-    /// <summary>Makes a token.</summary>
-    /// <param name="user">Its user.</param>
-    /// <param name="expiresAt">When it ends.</param>
-    /// <param name="description">What it is for.</param>
-    /// <returns>What the cluster stores, and what the client gets.</returns>
+    /// <summary>Creates a token with a random id and secret.</summary>
+    /// <returns>The record that the cluster stores, and the text that the client gets.</returns>
     public static (Token Stored, string Text) Create(string user, DateTimeOffset expiresAt, string description) =>
         Create("", user, expiresAt, description, passwordHash: null);
 
-    /// <summary>
-    /// Makes one of the <see cref="LoginTokens"/>. Its hash includes that of the password, so it
-    /// ends when the password changes.
-    /// </summary>
+    /// <summary>Creates a login token. Its hash includes the password hash, so a password change invalidates the token.</summary>
     internal static (Token Stored, string Text) CreateForLogin(string user, DateTimeOffset expiresAt, string passwordHash) =>
         Create(LoginIdPrefix, user, expiresAt, "login with a password", passwordHash);
 
-    /// <summary>Whether an id is that of one of the <see cref="LoginTokens"/>.</summary>
+    /// <summary>Whether an id belongs to one of the <see cref="LoginTokens"/>.</summary>
     internal static bool IsOfLogin(string id) => id.StartsWith(LoginIdPrefix, StringComparison.Ordinal);
 
     /// <summary>The hash of the password that a token depends on; null for none.</summary>
@@ -42,7 +36,7 @@ public static class TokenText
     internal static bool IsToken(string text) =>
         text.Length == Prefix.Length + IdLength + 1 + SecretLength && text.StartsWith(Prefix, StringComparison.Ordinal);
 
-    /// <summary>The stored token of a text that has the right form, or null.</summary>
+    /// <summary>The stored token that matches a text, or null. The text must have the form of a token.</summary>
     internal static Token? Find(string text, Accounts accounts) =>
         accounts.FindToken(text.Substring(Prefix.Length, IdLength)) is { } token
             && CryptographicOperations.FixedTimeEquals(

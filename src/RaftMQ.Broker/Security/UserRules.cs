@@ -8,23 +8,23 @@ namespace RaftMQ.Broker.Security;
 /// <summary>The rules for names, passwords and patterns that administrators choose.</summary>
 public static class UserRules
 {
-    /// <summary>The fewest characters of a password (NIST SP 800-63B, section 3.1.1).</summary>
+    /// <summary>The minimum length of a password, in characters (NIST SP 800-63B, section 3.1.1).</summary>
     public const int MinPasswordLength = 8;
 
-    /// <summary>The most characters of a password.</summary>
+    /// <summary>The maximum length of a password, in characters.</summary>
     public const int MaxPasswordLength = 256;
 
-    /// <summary>The tag of RabbitMQ that lets a user publish with the <c>user_id</c> of another one.</summary>
+    /// <summary>RabbitMQ's tag that lets a user publish with the <c>user_id</c> of another user.</summary>
     public const string Impersonator = "impersonator";
 
-    /// <summary>The names of the roles, in the order of their numbers.</summary>
+    /// <summary>The names of the roles, indexed by their enum values.</summary>
     public static IReadOnlyList<string> RoleNames { get; } = ["none", "monitor", "operator", "admin"];
 
     /// <summary>The name of a role.</summary>
     public static string NameOf(UserRole role) => RoleNames[(int)role];
 
     /// <summary>Requires a name that a stored user may have.</summary>
-    /// <exception cref="ProblemException">It is not allowed.</exception>
+    /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static void RequireName(string name)
     {
         if (name == Login.Guest.User || name == CertificateLogin.NodeName)
@@ -42,7 +42,7 @@ public static class UserRules
     }
 
     /// <summary>Requires three valid patterns.</summary>
-    /// <exception cref="ProblemException">One is not allowed.</exception>
+    /// <exception cref="ProblemException">A pattern is too long, or is not a valid regular expression.</exception>
     public static void RequirePatterns(Permission permission)
     {
         RequirePattern("configure", permission.Configure);

@@ -10,8 +10,8 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-// Members, leader, limits and backups. With the parameter "forward", a follower forwards a change to the leader; without it,
-// the reply names the leader. The protocol audits these calls, because the audit log names its method and path.
+// Members, leader, limits and backups. If "forward" is true, a follower forwards a change to the leader; otherwise the reply
+// names the leader. The protocol audits these calls, because the audit log names the HTTP method and path.
 public sealed partial class BrokerSession
 {
     /// <summary>The longest wait for the node's status to show a change, in steps of a millisecond.</summary>
@@ -35,7 +35,9 @@ public sealed partial class BrokerSession
             forward);
     }
 
-    /// <summary>Changes the addresses of a member. Needs the role admin: commands send their credentials there.</summary>
+    /// <summary>
+    /// Changes the addresses of a member. Needs the role admin, because commands send their credentials to these addresses.
+    /// </summary>
     public Task<ChangeReply> MoveMemberAsync(uint node, string client, string peer, bool forward)
     {
         RequireAddresses(client, peer);
@@ -77,7 +79,7 @@ public sealed partial class BrokerSession
         return Limits;
     }
 
-    /// <summary>Writes everything that the node holds, as a file for <c>raftmq restore</c>. Needs the role admin.</summary>
+    /// <summary>Writes a backup of the node's data, as a file for <c>raftmq restore</c>. Needs the role admin.</summary>
     /// <exception cref="ProblemException">The backup could not begin, or the written data is incomplete.</exception>
     public async Task WriteBackupAsync(Stream output)
     {

@@ -9,7 +9,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-// The life of a client that stays connected: OpenAsync, EndAsync, Close.
+// The lifecycle of a client that stays connected: OpenAsync, EndAsync, Close.
 public sealed partial class BrokerSession
 {
     /// <summary>The largest declaration or binding that may use the reserve of a disk.</summary>
@@ -23,8 +23,8 @@ public sealed partial class BrokerSession
     private Timer? _loginWatch;
 
     /// <summary>
-    /// Whether the node has been cut off since <see cref="CloseWhenCutOff"/>. Other clients may have this client's messages by
-    /// now. True even before the connection is closed for this reason.
+    /// Whether the node has been cut off since <see cref="CloseWhenCutOff"/>. Other clients may have received this client's
+    /// messages by now. Becomes true before the connection is closed.
     /// </summary>
     public bool IsCutOff => _period is { HasEnded: true };
 
@@ -38,8 +38,8 @@ public sealed partial class BrokerSession
     private PublishPause Pause => _pause ?? throw new InvalidOperationException("call OpenAsync first");
 
     /// <summary>
-    /// Opens a virtual host for a client that stays connected. Its connection must be an <see cref="IConnectedClient"/>.
-    /// The session may then publish streams, subscribe, and own queues. It closes the connection when the login ends or the
+    /// Opens a virtual host for a client that stays connected. The connection must be an <see cref="IConnectedClient"/>. An open
+    /// session may create publishers, subscribe, and own queues. The session closes the connection when the login ends or the
     /// virtual host is deleted. A changed password does not end the login, as in RabbitMQ.
     /// </summary>
     /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
@@ -87,11 +87,15 @@ public sealed partial class BrokerSession
             ? VirtualHost with { DefaultQueueType = current.DefaultQueueType }
             : VirtualHost;
 
-    /// <summary>One request returns the unsettled messages and deletes the exclusive queues. Retried in the background.</summary>
-    /// <param name="isLost">Whether the client left without closing. Its deliveries then count as failed.</param>
+    /// <summary>
+    /// Requeues the unsettled messages and deletes the exclusive queues, in one request. Retries in the background.
+    /// </summary>
+    /// <param name="isLost">Whether the client disconnected without closing. Its deliveries then count as failed.</param>
     public Task EndAsync(bool isLost) => ExecuteWithRetryAsync(new EndSession(Id, isLost));
 
-    /// <summary>Stops watching the login, and frees the ids. Call it once, as the last method of the session.</summary>
+    /// <summary>
+    /// Stops watching the login, and frees the ids. Must be the last call on the session, and be made only once.
+    /// </summary>
     public void Close()
     {
         _loginWatch?.Dispose();
@@ -105,18 +109,20 @@ public sealed partial class BrokerSession
     internal QueueRequest AsSender(in QueueRequest request) => Caller.AsSender(FromConnection(request));
 
     /// <summary>
-    /// Executes an idempotent operation on the session's own consumers or messages, without a permission check. It is retried
-    /// until it is applied, because otherwise messages would stay with a disconnected client.
+    /// Executes an idempotent operation on the session's own consumers or messages, without a permission check. Retries until the
+    /// operation is applied, because otherwise a disconnected client would keep its messages.
     /// </summary>
     /// <param name="cancelled">The consumer that the operation cancels, if any.</param>
-    /// <returns>Ends after the first attempt.</returns>
+    /// <returns>A task that completes after the first attempt.</returns>
     internal Task ExecuteWithRetryAsync<T>(in T operation, IDeliveryTarget? cancelled = null)
         where T : IOperation => SubmitWithRetryAsync(AsSender(QueueRequest.Of(operation)), cancelled);
 
     private static bool MustRetry(in OperationResult result) =>
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
 
-    /// <summary>Consumers declare before they consume, and only consumers can free a full disk.</summary>
+    /// <summary>
+    /// Lets a small declaration use the disk reserve: only consumers can free a full disk, and they declare first.
+    /// </summary>
     private QueueRequest AllowSmallDeclaration<T>(in T operation, in QueueRequest request)
         where T : IOperation =>
         IsOpen && operation is DeclareQueue or DeclareExchange or Bind { Parts: <= SmallBindingParts }
@@ -154,7 +160,7 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>The node's status may be older than a new virtual host, so the state decides.</summary>
+    /// <summary>Reads the state to be sure, because the node's status may not show a new virtual host yet.</summary>
     private async Task CloseIfVirtualHostIsDeletedAsync()
     {
         VirtualHostInfo host = VirtualHost;
@@ -167,7 +173,7 @@ public sealed partial class BrokerSession
     }
 }
 
-/// <summary>The connection of a client that stays connected. The session calls it from any thread.</summary>
+/// <summary>The connection of a client that stays connected. The session calls these members from any thread.</summary>
 public interface IConnectedClient : IClientConnection
 {
     /// <summary>Whether either side has begun to close the connection.</summary>
@@ -189,20 +195,22 @@ public interface IConnectedClient : IClientConnection
     /// <summary>No publish of the client is paused any more.</summary>
     void OnUnblocked();
 
-    /// <summary>Submits all collected <see cref="Settlements"/>. Called during a pause: they may free the space.</summary>
+    /// <summary>
+    /// Submits all collected <see cref="Settlements"/>. Called during a pause, because settling may free space.
+    /// </summary>
     void SendSettlements();
 }
 
 /// <summary>Why a session closes its connection.</summary>
 public enum SessionEnd
 {
-    /// <summary>The cluster took this node for dead, or the node has missed entries. The consumers no longer exist.</summary>
+    /// <summary>The cluster has declared this node dead, or the node has missed entries. The consumers no longer exist.</summary>
     Lost,
 
     /// <summary>No leader has confirmed this node in time.</summary>
     CutOff,
 
-    /// <summary>The user was removed or has lost the virtual host, or the token or certificate has expired.</summary>
+    /// <summary>The user was removed or has lost access to the virtual host, or the token or certificate has expired.</summary>
     LoginEnded,
 
     /// <summary>The session's virtual host was deleted.</summary>

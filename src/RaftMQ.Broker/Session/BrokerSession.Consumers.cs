@@ -12,7 +12,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-// Consuming for clients that stay connected. They hold a message until they settle it or the session ends.
+// Consuming for clients that stay connected. A client holds a message until it settles the message or the session ends.
 public sealed partial class BrokerSession
 {
     private const int ReplyNameBytes = 12;
@@ -21,7 +21,7 @@ public sealed partial class BrokerSession
     private HashSet<uint>? _consumerIds;
     private LeavingDeadLetters? _deadLetters;
 
-    /// <summary>Names the user whose share the consumers count for.</summary>
+    /// <summary>Identifies the user whose share of the limits the consumers count against.</summary>
     internal ulong UserTag => User.TagOf(Caller.Login.User);
 
     internal LeavingDeadLetters DeadLetters => _deadLetters!;
@@ -32,9 +32,9 @@ public sealed partial class BrokerSession
     /// <summary>Creates a collector of settlements. An open session may have many.</summary>
     public Settlements CreateSettlements() => new(this);
 
-    /// <summary>Receives one message without waiting. The client holds the message until it settles it.</summary>
+    /// <summary>Receives one message without waiting. The client holds the message until the message is settled.</summary>
     /// <param name="autoAck">Whether the protocol settles the message at once.</param>
-    /// <param name="send">Gets the message, and how many messages are still ready. It must copy what it keeps.</param>
+    /// <param name="send">Called with the message and the number of messages still ready. Must copy what it keeps.</param>
     /// <returns>False if the queue has no ready message.</returns>
     public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<ReceivedMessage, uint> send)
     {
@@ -77,7 +77,9 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Waits about ten seconds at most until the messages that the client has rejected have left their queues.</summary>
-    /// <remarks>Call it before ending a subscription or the session: an auto-delete queue would lose its dead letters.</remarks>
+    /// <remarks>
+    /// Call this before ending a subscription or the session. Otherwise an auto-delete queue would lose its dead letters.
+    /// </remarks>
     public Task WaitForDeadLettersAsync() => DeadLetters.WaitAsync();
 
     /// <summary>The consumer timeout of each queue id, as this node knows it; null for none. Empty if the read fails.</summary>
@@ -89,7 +91,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Receives direct replies, which need no queue, until the address is disposed.</summary>
-    /// <param name="receive">Runs on the replica's thread. It must not block, and must copy what it keeps.</param>
+    /// <param name="receive">Runs on the replica's thread. Must not block, and must copy what it keeps.</param>
     public ReplyAddress BeginReplies(Action<MessageContent> receive)
     {
         var name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(ReplyNameBytes)));
@@ -107,7 +109,7 @@ public sealed partial class BrokerSession
         _broker.Clients.Counts.OnThisNode(ReplyCountOf(routingKey)).OfUser > 0
         || (await _broker.Clients.Counts.AskOtherNodes(ReplyCountOf(routingKey))).OfUser > 0;
 
-    /// <summary>An id that no session or consumer of this node has now. It is not reserved.</summary>
+    /// <summary>An id that no session or consumer of this node has now. The id is not reserved.</summary>
     public uint NextId()
     {
         uint id = _broker.SessionIds.Reserve();
@@ -135,7 +137,9 @@ public sealed partial class BrokerSession
     internal ValueTask<OperationResult> ExecuteForConsumerAsync<T>(T operation, string queue, IDeliveryTarget? consumer)
         where T : IOperation => ExecuteAsync(operation, Usual(queue), consumer: consumer);
 
-    /// <summary>The nodes count a routing key like a user, so that they can ask each other for it.</summary>
+    /// <summary>
+    /// Counts a reply's routing key as if it were a user, so that other nodes can look it up in the client counts.
+    /// </summary>
     private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Id, routingKey);
 
     private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, SessionWatch? watch)
@@ -149,14 +153,15 @@ public sealed partial class BrokerSession
             }
             catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.ConsumerExists)
             {
-                // The ids have wrapped. The cluster has a limited number of consumers, so a free id follows.
+                // The ids have wrapped around. The number of consumers is limited, so a retry soon finds a free id.
             }
         }
     }
 
     /// <summary>
-    /// Closes the connection when the cluster has ended the run of this node. The client must learn that its exclusive queues and
-    /// the messages of its gets are gone. The replica treats the watch as a consumer that never gets a message.
+    /// Closes the connection when the cluster has ended the run of this node. The client must learn that it has lost its
+    /// exclusive queues and the messages from <c>basic.get</c>. The replica treats the watch as a consumer that never gets a
+    /// message.
     /// </summary>
     private sealed class SessionWatch(BrokerSession session) : IDeliveryTarget
     {
@@ -175,7 +180,7 @@ public sealed partial class BrokerSession
     }
 }
 
-/// <summary>Leads direct replies to one client. Dispose it exactly once.</summary>
+/// <summary>Routes direct replies to one client. Must be disposed exactly once.</summary>
 public sealed class ReplyAddress : IDisposable
 {
     private readonly Action _end;

@@ -31,7 +31,7 @@ public sealed partial class BrokerSession
         return await ReadAsync(state => state.FindExchange(virtualHost, name));
     }
 
-    /// <summary>The exchanges of a virtual host, or with null of all visible ones. The default exchange is left out.</summary>
+    /// <summary>The exchanges of a virtual host; null means all visible virtual hosts. Omits the default exchange.</summary>
     public Task<ExchangeInfo[]> ListExchangesAsync(uint? virtualHost) =>
         ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);
 
@@ -43,7 +43,7 @@ public sealed partial class BrokerSession
             state.Exchanges().Where(exchange => exchange.VirtualHost == virtualHost), each => each.Name.Bytes, each => each));
     }
 
-    /// <summary>Adds a binding. To add an equal binding again changes nothing.</summary>
+    /// <summary>Adds a binding. Idempotent: adding an equal binding again changes nothing.</summary>
     public async Task<BindResult> BindAsync(Binding binding, string? key = null)
     {
         if (BindingArguments.HasInvalidMatch(binding))
@@ -59,7 +59,7 @@ public sealed partial class BrokerSession
         return new BindResult(reply.Changed.Id, reply.Changed.HasEffect);
     }
 
-    /// <summary>Removes a binding. It is no error if both ends exist and the binding does not.</summary>
+    /// <summary>Removes a binding. A missing binding is not an error if its source and its target exist.</summary>
     public async Task UnbindAsync(Binding binding) =>
         await ExecuteAsync(OperationOf(binding, removes: true), OfBinding(binding));
 
@@ -68,7 +68,7 @@ public sealed partial class BrokerSession
     {
         await RequireVisibleAsync(virtualHost);
 
-        // A retry cannot be compared with the first request, because the binding is unknown by then. So the key includes the id.
+        // A retry cannot be compared with the first request, because the binding is deleted by then. So the key includes the id.
         byte[] clientKey = StoredKeyOf(key);
         byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
@@ -90,15 +90,15 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>The bindings of a virtual host, or with null of all visible ones.</summary>
-    /// <param name="filter">It runs on the replica's thread, so it must be fast.</param>
+    /// <summary>The bindings of a virtual host; null means all visible virtual hosts.</summary>
+    /// <param name="filter">Runs on the replica's thread, so it must be fast.</param>
     /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
     public Task<BindingInfo[]> ListBindingsAsync(
         uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
         ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
 
     /// <summary>The first binding that matches a filter, or null. Bindings to the default exchange are included.</summary>
-    /// <param name="filter">It runs on the replica's thread, so it must be fast.</param>
+    /// <param name="filter">Runs on the replica's thread, so it must be fast.</param>
     public async Task<BindingInfo?> FindBindingAsync(uint virtualHost, Func<BindingInfo, bool> filter)
     {
         await RequireVisibleAsync(virtualHost);
@@ -132,12 +132,12 @@ public sealed partial class BrokerSession
         };
 }
 
-/// <summary>A binding leads messages from an exchange to a queue, or to another exchange.</summary>
+/// <summary>Routes messages from an exchange to a queue, or to another exchange.</summary>
 /// <param name="Target">The name of the queue or exchange that gets the messages.</param>
 /// <param name="RoutingKey">For a topic exchange, the pattern.</param>
 public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey)
 {
-    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    /// <summary>The maximum size of <see cref="Arguments"/>.</summary>
     public const int MaxArgumentBytes = Bind.MaxArgumentBytes;
 
     /// <summary>Whether the target is an exchange.</summary>

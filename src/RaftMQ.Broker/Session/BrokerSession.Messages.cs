@@ -29,7 +29,9 @@ public sealed partial class BrokerSession
     /// <summary>The most payload bytes of one receive. A single message may be larger.</summary>
     private const int MaxReceivedBytes = 4 * 1024 * 1024;
 
-    /// <summary>The lease of messages that the node settles for its client, and so the time that it has for retries.</summary>
+    /// <summary>
+    /// The lease of messages that the node settles for its client. The node retries the settlement for this long.
+    /// </summary>
     private const int OwnLeaseMs = 60_000;
 
     private const int SettleRetryMs = 100;
@@ -54,7 +56,7 @@ public sealed partial class BrokerSession
         return published;
     }
 
-    /// <summary>As <see cref="PublishAsync"/>, but returns before the commit. The client never learns of a refusal.</summary>
+    /// <summary>Like <see cref="PublishAsync"/>, but returns before the commit. The client never learns of a refusal.</summary>
     public async Task PublishUnconfirmedAsync(IReadOnlyList<NewMessage> messages, string? key = null)
     {
         (QueueRequest[] requests, bool hasTurn) = await AdmitAsync(messages, key, isConfirmed: false);
@@ -63,27 +65,29 @@ public sealed partial class BrokerSession
 
     /// <summary>
     /// Receives messages, and calls <paramref name="send"/> with them, or with an empty list. If sending fails or the client
-    /// disconnects, the messages return to their places as if nobody had received them. With a key they stay for the retry.
+    /// disconnects, the messages are requeued as if they had never been delivered. With an idempotency key, the messages stay
+    /// reserved for the client's retry instead.
     /// </summary>
-    /// <param name="send">Sends the messages to the client. It must not keep them.</param>
+    /// <param name="send">Sends the messages to the client. Must not keep them.</param>
     public async Task ReceiveAsync(
         QueueName queue, ReceiveOptions options, Func<IReadOnlyList<ReceivedMessage>, Task> send, string? key = null)
     {
-        // The lease 0 lasts as long as the cluster remembers the key.
+        // A lease of 0 lasts as long as the cluster remembers the key.
         bool autoAccept = options.LeaseMs is null;
         var receive = new Receive(queue, options.MaxMessages, options.LeaseMs ?? (key is null ? OwnLeaseMs : 0))
         {
             MaxBytes = MaxReceivedBytes,
             RemoveAtDeadline = autoAccept,
         };
-        OperationResult received = Accept(await LongPollAsync(queue, Encode(receive, StoredKeyOf(key)), options), Usual($"{queue}"));
+        OperationResult received =
+            Accept(await LongPollAsync(queue, Encode(receive, StoredKeyOf(key)), options), Usual($"{queue}"));
         bool isSent = false;
         try
         {
             MessageSpans.RecordDeliveries(queue, received.Messages, _connection.Protocol);
             await send(received.Messages);
 
-            // A write to a closed connection does not fail.
+            // A write to a closed connection does not fail, so check for a disconnect.
             isSent = !Aborted.IsCancellationRequested;
         }
         finally
@@ -95,7 +99,7 @@ public sealed partial class BrokerSession
             }
             else if (autoAccept && key is null)
             {
-                // The client need not wait for this.
+                // The client does not wait for the settlement.
                 _ = SettleWithRetriesAsync(received, SettleOutcome.Accept);
             }
         }
@@ -131,16 +135,18 @@ public sealed partial class BrokerSession
     /// <returns>One result for each receipt, in their order.</returns>
     public async Task<SettleResult[]> SettleAsync(Settlement settlement)
     {
-        // A queue that is deleted and created again has a higher id. The messages with a lower id no longer exist.
+        // A queue that is deleted and created again gets a higher id. Receipts with a lower queue id name deleted messages.
         uint newest = settlement.Receipts.Max(receipt => receipt.Queue);
         OperationResult result = await ExecuteAsync(settlement.ToOperation(newest), $"{settlement.Queue}");
         int next = 0;
         return [.. settlement.Receipts.Select(receipt => receipt.Queue == newest ? result.Settled[next++] : SettleResult.Gone)];
     }
 
-    /// <summary>Settles and publishes messages atomically. So a worker replaces its input by its output exactly once.</summary>
+    /// <summary>
+    /// Settles and publishes messages atomically, so that a worker replaces its input by its output exactly once.
+    /// </summary>
     /// <remarks>An open session waits while the broker is full, and ignores the settlements of deleted queues.</remarks>
-    /// <returns>One result for each message. A refusal of any part is an exception, and then nothing has changed.</returns>
+    /// <returns>One result for each message. If any part is refused, the method throws and nothing has changed.</returns>
     public async Task<PublishResult[]> CommitAsync(
         IReadOnlyList<Settlement> settlements, IReadOnlyList<NewMessage> messages, string? key = null)
     {
@@ -183,7 +189,9 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>Reads the first messages in a state, and leaves them where they are. It needs the read permission.</summary>
+    /// <summary>
+    /// Reads the first messages that are in the given state, without receiving them. Needs the read permission.
+    /// </summary>
     /// <param name="maxBytes">The most bytes of all messages together. A single message may be larger.</param>
     public async Task<(ReceivedMessage Message, StoredMessage Stored)[]> PeekAsync(
         QueueName queue, MessageState state, int maxMessages, int maxBytes)
@@ -214,7 +222,7 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>Checks all messages before any is submitted, and waits until the user may have so many in flight.</summary>
+    /// <summary>Checks all messages before any is submitted, and waits while the user has too many messages in flight.</summary>
     private async Task<(QueueRequest[] Requests, bool HasTurn)> AdmitAsync(
         IReadOnlyList<NewMessage> messages, string? key, bool isConfirmed)
     {
@@ -235,7 +243,7 @@ public sealed partial class BrokerSession
             requests[i] = Caller.AsSender(isConfirmed ? FromConnection(request) : request);
         }
 
-        // Without a leader a list fails soon. It must not wait for the failures of other lists.
+        // Without a leader the list will fail soon. Do not make it wait until other lists have failed.
         bool needsTurn = requests.Length > 1 && Node.Status.Leader is not null;
         if (needsTurn)
         {
@@ -261,7 +269,7 @@ public sealed partial class BrokerSession
             var results = new Task<OperationResult>[requests.Length];
             for (int i = 0; i < requests.Length; i++)
             {
-                // While the node recovers, requests that wait together may change their order. So they wait one at a time.
+                // While the node recovers, waiting requests may be reordered. So submit them one at a time.
                 results[i] = Node.SubmitAsync(requests[i], cancellation).AsTask();
                 if (Node.Status.Phase == NodePhase.Recovering)
                 {
@@ -312,7 +320,7 @@ public sealed partial class BrokerSession
         OperationResult result = await SubmitAsync(receive with { WaitMs = options.WaitMs }, end.Token);
         if (result.Outcome == RequestOutcome.OutcomeUnknown)
         {
-            // A refusal would claim that nothing was received.
+            // Skip the permission check: a refusal would wrongly claim that nothing was received.
             return result;
         }
 
@@ -352,11 +360,11 @@ public sealed partial class BrokerSession
 
 /// <summary>How a client receives messages.</summary>
 /// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>
-/// <param name="LeaseMs">How long the client holds the messages, in milliseconds. With null they are accepted once they are
-/// sent, and are never delivered twice.</param>
+/// <param name="LeaseMs">How long the client holds the messages, in milliseconds. If null, the messages are accepted as soon as
+/// they are sent, and are never delivered twice.</param>
 public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
 {
-    /// <summary>The lease of a client that asks for no particular one, in milliseconds.</summary>
+    /// <summary>The lease if the client does not choose a duration, in milliseconds.</summary>
     public const int DefaultLeaseMs = 30_000;
 
     /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
@@ -370,7 +378,7 @@ public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
 /// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery.</param>
 public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)> Receipts)
 {
-    /// <summary>In milliseconds: the lease of an extension, or the delay of a release or failure. Null is the default.</summary>
+    /// <summary>The lease of an extension, or the delay of a release or failure, in milliseconds; null for the default.</summary>
     public long? DelayMs { get; init; }
 
     internal Settle ToOperation(uint queue) =>

@@ -16,12 +16,14 @@ public sealed partial class BrokerSession
     /// <summary>How long an exchange stays cached. The engine refuses a message to a deleted exchange.</summary>
     private const int ExchangeCacheMs = 1_000;
 
-    /// <summary>Valid for <see cref="_rightsVersion"/>, so that most messages need no pattern match and no allocation.</summary>
+    /// <summary>
+    /// Caches the permitted targets for <see cref="_rightsVersion"/>. A hit needs no pattern match or allocation.
+    /// </summary>
     private HashSet<(Utf8Text Exchange, Utf8Text Queue)>? _permitted;
     private long _rightsVersion = -1;
     private bool _isAdmin;
 
-    /// <summary>The hashes of the names of existing exchanges. After a collision, the engine refuses the message.</summary>
+    /// <summary>Caches the name hashes of existing exchanges. A collision is harmless: the engine refuses the message.</summary>
     private HashSet<int>? _exchanges;
     private long _exchangesExpireAtMs;
 
@@ -29,13 +31,13 @@ public sealed partial class BrokerSession
     public Publisher CreatePublisher(IPublishListener listener) => new(this, Pause, listener);
 
     /// <summary>
-    /// Checks the permission for a message, and that its exchange exists. So a protocol can refuse the message before a later
-    /// message is stored, or before a large body has arrived. A <see cref="Publisher"/> checks each message by itself.
+    /// Checks that the client may publish a message, and that the exchange exists. A protocol calls this to refuse the message
+    /// before a later message is stored, or before a large body has arrived. A <see cref="Publisher"/> does this check itself.
     /// </summary>
     /// <exception cref="ProblemException">The permission is missing, or the exchange is missing or internal.</exception>
     public ValueTask CheckPublishAsync(in NewMessage message)
     {
-        // The caches hold for one virtual host.
+        // The caches are valid for one virtual host only.
         ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Id);
         if (Caller.RightsVersion is var version && version != _rightsVersion)
         {
@@ -48,7 +50,9 @@ public sealed partial class BrokerSession
             : CheckNewTargetAsync(message);
     }
 
-    /// <summary>Empties the cache of <see cref="CheckPublishAsync"/>. Call it when the client may delete an exchange.</summary>
+    /// <summary>
+    /// Clears the exchange cache of <see cref="CheckPublishAsync"/>. Call this when the client may delete an exchange.
+    /// </summary>
     public void ForgetExchanges() => _exchanges?.Clear();
 
     private static (Utf8Text Exchange, Utf8Text Queue) TargetOf(in NewMessage message) =>
@@ -92,7 +96,7 @@ public sealed partial class BrokerSession
         uint host = VirtualHost.Id;
         bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
 
-        // Only a refusal must be linearizable.
+        // A local read is enough to accept the message. Only a refusal must be linearizable.
         ReadResult<bool?> local = await Node.ReadLocalAsync(IsInternal, Aborted);
         bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false : await ReadAsync(IsInternal);
         if (isInternal != false)

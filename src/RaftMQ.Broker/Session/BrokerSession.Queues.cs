@@ -18,17 +18,18 @@ public sealed partial class BrokerSession
     private const int LockedRetryMs = 50;
 
     /// <summary>Creates a queue, or confirms that it exists with an equivalent declaration.</summary>
-    /// <param name="mustBeNew">Whether an existing queue is a refusal, whatever its settings.</param>
+    /// <param name="mustBeNew">Whether to refuse the request if the queue exists, whatever its settings.</param>
     /// <returns>Whether the queue is new.</returns>
     public async Task<bool> DeclareQueueAsync(
         QueueName queue, QueueDeclaration declaration, bool mustBeNew = false, string? key = null) =>
         (await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = mustBeNew }, $"{queue}", key))
             .Reply.Declared.IsNew;
 
-    /// <summary>Declares a queue by RabbitMQ's rules, and refuses in RabbitMQ's words.</summary>
-    /// <param name="host">Its default queue type applies if the arguments name no type.</param>
+    /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
+    /// <param name="host">The virtual host. Its default queue type applies if the arguments name no type.</param>
     /// <param name="exclusive">Whether the queue belongs to this open session, and ends with it.</param>
-    /// <param name="isServerNamed">Whether the protocol has chosen the name. Such a queue cannot be a quorum queue.</param>
+    /// <param name="isServerNamed">Whether the protocol has chosen the name. A server-named queue cannot be a quorum
+    /// queue.</param>
     /// <returns>Whether the queue is new.</returns>
     public async Task<bool> DeclareQueueAsync(
         VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete, bool exclusive = false,
@@ -109,7 +110,7 @@ public sealed partial class BrokerSession
         return await ReadAsync(state => state.FindQueue(queue) is { } found ? WithPolicies(state, found) : null);
     }
 
-    /// <summary>All queues of a virtual host, or with null of all virtual hosts that the client may see.</summary>
+    /// <summary>All queues of a virtual host; null means all virtual hosts that the client may see.</summary>
     public async Task<QueueWithPolicies[]> ListQueuesAsync(uint? virtualHost)
     {
         Policy[] policies = [];
@@ -122,7 +123,7 @@ public sealed partial class BrokerSession
             },
             queue => queue.Name.VirtualHost);
 
-        // The join runs here, so that the replica's thread only copies.
+        // Join queues and policies on this thread, so that the replica's thread only copies.
         var byName = policies.ToDictionary(policy => (policy.VirtualHost, (Utf8Text?)policy.Name, policy.IsOperator));
         return Array.ConvertAll(queues, queue => new QueueWithPolicies(
             queue,
@@ -195,14 +196,14 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>
-    /// Executes an operation on all messages that it concerns. One log entry handles a bounded number of messages, so that other
-    /// clients do not wait long.
+    /// Executes an operation on many messages in several steps. Each step is one log entry and handles a bounded number of
+    /// messages, so that other clients do not wait long.
     /// </summary>
     /// <param name="next">Makes the next step from the result of the previous step.</param>
     private async Task<long> ExecuteInStepsAsync<T>(QueueName queue, string? key, Func<Purged, T> next)
         where T : IOperation
     {
-        // The first step decides which messages are meant. So only the first step needs the idempotency key.
+        // The first step decides which messages are affected. So only the first step needs the idempotency key.
         Purged last = (await ExecuteAsync(next(default), $"{queue}", key)).Reply.Purged;
         long messages = last.Messages;
         while (!last.IsComplete)

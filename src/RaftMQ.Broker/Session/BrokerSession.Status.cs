@@ -30,13 +30,15 @@ public sealed partial class BrokerSession
     /// <summary>The part of the overview that the client may see. The overview is at most about a second old.</summary>
     public async Task<Overview> GetOverviewAsync() => (await _broker.Overviews.GetAsync()).For(Caller);
 
-    /// <summary>The shared limits of which a virtual host gets no more, for the virtual hosts that the client may see.</summary>
+    /// <summary>
+    /// The shared limits of which a virtual host has used up its share. Covers the virtual hosts that the client may see.
+    /// </summary>
     public async Task<IReadOnlyList<LimitAlarm>> GetAlarmsAsync() => (await _broker.Overviews.GetAsync()).AlarmsFor(Caller);
 
     /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
     /// <param name="queue">A queue whose counts are sent, too; null for none.</param>
     /// <param name="virtualHost">The name of the queue's virtual host.</param>
-    /// <param name="send">Sends the events, whose data are records of Contracts. Not called if the stream is refused.</param>
+    /// <param name="send">Sends the events, whose data are RaftMQ.Contracts records. Not called if the stream is refused.</param>
     public Task WatchAsync(string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
         _broker.Streams.WatchAsync(Caller, queue, virtualHost, send, Aborted);
 
@@ -70,8 +72,8 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>One page of the AMQP connections of all nodes. Needs the role monitor.</summary>
-    /// <param name="search">A part of the id, the names, the user or the virtual host; empty for all connections.</param>
-    /// <param name="limit">With the offset at most <see cref="ConnectionList.MaxListed"/>.</param>
+    /// <param name="search">A substring of the id, the names, the user or the virtual host; empty for all connections.</param>
+    /// <param name="limit">Offset plus limit must not exceed <see cref="ConnectionList.MaxListed"/>.</param>
     public async Task<ConnectionList> ListConnectionsAsync(string search, int offset, int limit)
     {
         await Caller.RequireAsync(UserRole.Monitor, Aborted);
@@ -80,7 +82,7 @@ public sealed partial class BrokerSession
 
     /// <summary>Closes an AMQP connection on any node, or one of its channels. Needs the role operator.</summary>
     /// <param name="id">The id or the session of the connection.</param>
-    /// <param name="reason">What the client of the connection is told.</param>
+    /// <param name="reason">The text that the client of the closed connection receives.</param>
     public async Task CloseConnectionAsync(string id, string reason, int? channel = null)
     {
         await Caller.RequireAsync(UserRole.Operator, Aborted);

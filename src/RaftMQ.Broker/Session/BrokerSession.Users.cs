@@ -8,17 +8,17 @@ namespace RaftMQ.Broker;
 
 public sealed partial class BrokerSession
 {
-    /// <summary>Whether the guest may log in on this node, from any address at all.</summary>
+    /// <summary>Whether the guest may log in on this node from at least one address.</summary>
     public bool IsGuestEnabled => _broker.Options.Guest != GuestAccess.Off;
 
-    /// <summary>All users, permissions and tokens. It needs the role admin.</summary>
+    /// <summary>All users, permissions and tokens. Needs the role admin.</summary>
     public async Task<Accounts> GetAccountsAsync()
     {
         await Caller.RequireAsync(UserRole.Admin, Aborted);
         return await _broker.Accounts.ReadAsync(Aborted);
     }
 
-    /// <summary>As <see cref="GetAccountsAsync"/>, with the names of the virtual hosts by id at the same log index.</summary>
+    /// <summary>Like <see cref="GetAccountsAsync"/>, plus the names of the virtual hosts by id, at the same log index.</summary>
     public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> GetAccountsWithHostsAsync()
     {
         await GetAccountsAsync();
@@ -27,11 +27,11 @@ public sealed partial class BrokerSession
             isLarge: false);
     }
 
-    /// <summary>Creates or changes a user. A password that is accepted though short is reported in the audit log.</summary>
+    /// <summary>Creates or changes a user. If a short password is accepted, the audit log records that.</summary>
     /// <returns>Whether the user is new.</returns>
     public async Task<bool> SetUserAsync(string name, UserChanges changes, UserCondition condition = UserCondition.Always)
     {
-        // Hashing is expensive, so the permission comes first.
+        // Hashing is expensive, so check the permission first.
         await Caller.RequireAsync(UserRole.Admin, Aborted);
         string? hash = changes.Password;
         if (changes.Password is { } password)
@@ -59,7 +59,7 @@ public sealed partial class BrokerSession
     /// <summary>Deletes a user with its permissions and tokens.</summary>
     public Task DeleteUserAsync(string name) => ChangeAccountsAsync(new DeleteUser(name), name);
 
-    /// <summary>Sets what a user may do in a virtual host. A pattern that is no regular expression is refused.</summary>
+    /// <summary>Sets what a user may do in a virtual host. A pattern that is not a valid regular expression is refused.</summary>
     /// <returns>Whether the user had no permission in this virtual host before.</returns>
     public async Task<bool> SetPermissionAsync(Permission permission)
     {
@@ -89,7 +89,7 @@ public sealed partial class BrokerSession
     /// <summary>Revokes the client's own token, if <see cref="CreateLoginTokenAsync"/> has created it.</summary>
     public Task RevokeLoginTokenAsync() => _broker.LoginTokens.RevokeAsync(Caller, Aborted);
 
-    /// <summary>The limits of one user, or with null of all users. A user without a role sees only its own limits.</summary>
+    /// <summary>The limits of one user; null means all users. A user without a role sees only its own limits.</summary>
     public async Task<(string User, ResourceLimits Limits)[]> ListUserLimitsAsync(string? user)
     {
         string? only = user ?? (Caller.Role >= UserRole.Monitor ? null : Caller.Login.User);

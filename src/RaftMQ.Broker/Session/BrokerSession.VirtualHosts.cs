@@ -25,7 +25,7 @@ public sealed partial class BrokerSession
         return await ReadAsync(state => state.FindVirtualHost(text));
     }
 
-    /// <summary>The virtual host with a name. A missing virtual host is a refusal.</summary>
+    /// <summary>The virtual host with a name. Throws if the virtual host does not exist.</summary>
     public async Task<VirtualHostInfo> GetVirtualHostAsync(string name) =>
         await FindVirtualHostAsync(name) ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
 
@@ -84,7 +84,7 @@ public sealed partial class BrokerSession
     public async Task SetPolicyAsync(Policy policy, string? key = null) =>
         await ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);
 
-    /// <summary>Deletes a policy or an operator policy. A missing policy is a refusal.</summary>
+    /// <summary>Deletes a policy or an operator policy. Throws if the policy does not exist.</summary>
     public async Task DeletePolicyAsync(uint virtualHost, string name, bool isOperator = false, string? key = null) =>
         await ExecuteAsync(new DeletePolicy(virtualHost, Utf8Text.Of(name)) { IsOperator = isOperator }, name, key);
 
@@ -96,11 +96,11 @@ public sealed partial class BrokerSession
         return await ReadAsync(state => state.FindPolicy(virtualHost, text, isOperator));
     }
 
-    /// <summary>The policies and operator policies of a virtual host, or with null of all visible virtual hosts.</summary>
+    /// <summary>The policies and operator policies of a virtual host; null means all visible virtual hosts.</summary>
     public Task<Policy[]> ListPoliciesAsync(uint? virtualHost) =>
         ListAsync(virtualHost, state => state.Policies(), policy => policy.VirtualHost);
 
-    /// <summary>What is declared in a virtual host, or with null in all visible ones, at one log index.</summary>
+    /// <summary>Everything declared in a virtual host, at one log index; null means all visible virtual hosts.</summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
         Definitions all = await ScanAsync(state => new Definitions(

@@ -11,8 +11,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// Everything that a logged-in client can do. It is a protocol's only way to the node, so no protocol can forget a check.
-/// Each method checks the permission, writes the audit log, and continues or retries the work as far as necessary.
+/// Everything that a logged-in client can do. The session is a protocol's only way to the node, so no protocol can forget a
+/// check. Each method checks the permission, writes the audit log, and continues or retries the work as far as necessary.
 /// </summary>
 /// <remarks>
 /// All reads are linearizable. A method throws <see cref="ProblemException"/> if its request is refused or has an unknown
@@ -33,7 +33,9 @@ public sealed partial class BrokerSession
     /// <summary>The client's user and its current rights.</summary>
     public Caller Caller { get; private set; }
 
-    /// <summary>The virtual host whose share the client's work counts for, unless a request names another one.</summary>
+    /// <summary>
+    /// The virtual host whose share the client's work counts against, unless a request names another virtual host.
+    /// </summary>
     public VirtualHostInfo VirtualHost { get; private set; } = new(0, Utf8Text.Of("/"));
 
     /// <summary>The log index at which the latest result or refusal was decided; 0 if the log has decided nothing.</summary>
@@ -49,7 +51,7 @@ public sealed partial class BrokerSession
 
     private CancellationToken Aborted => _connection.Aborted;
 
-    /// <summary>Executes an operation that names a queue, or nothing that a refusal would mention.</summary>
+    /// <summary>Executes an operation. A refusal mentions <paramref name="name"/>: usually the queue, or empty.</summary>
     private ValueTask<OperationResult> ExecuteAsync<T>(T operation, string name, string? key = null)
         where T : IOperation => ExecuteAsync(operation, Usual(name), key);
 
@@ -98,7 +100,7 @@ public sealed partial class BrokerSession
     private async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
         ValueOf(await Node.ReadAsync(read, Aborted));
 
-    /// <summary>Reads the state in a time that grows with it. <see cref="ScanLimiter"/> limits such reads.</summary>
+    /// <summary>Runs a read whose time grows with the state. <see cref="ScanLimiter"/> limits these reads.</summary>
     /// <param name="isLarge">Whether the result may be large. The protocol then reserves memory for its response first.</param>
     private Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
@@ -106,7 +108,7 @@ public sealed partial class BrokerSession
     private async Task<TValue> ScanAsync<TFound, TValue>(
         Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal)
     {
-        // After this read, any state of this node is new enough. So no scan waits for a leader while it has the turn.
+        // After this linearizable read, the local state is new enough. So no scan waits for a leader during its turn.
         ReadResult<bool> current = await Node.ReadAsync(static _ => true, Aborted);
         ValueOf(current);
         if (isLarge)
@@ -136,7 +138,7 @@ public sealed partial class BrokerSession
     private ValueTask RequireVisibleAsync(uint virtualHost) =>
         Caller.Role >= UserRole.Monitor ? ValueTask.CompletedTask : Caller.RequireVirtualHostAsync(virtualHost, Aborted);
 
-    /// <summary>Scans one virtual host, or with null all virtual hosts that the client may see.</summary>
+    /// <summary>Scans one virtual host; null means all virtual hosts that the client may see.</summary>
     private async Task<T[]> ListAsync<T>(
         uint? virtualHost, Func<QueueEngine, IEnumerable<T>> all, Func<T, uint> virtualHostOf, bool isLarge = true)
     {
@@ -159,7 +161,7 @@ public sealed partial class BrokerSession
 
     private byte[] StoredKeyOf(string? key) => key is null ? [] : Caller.KeyOf(System.Text.Encoding.ASCII.GetBytes(key));
 
-    /// <summary>The encoding checks the limits of all fields.</summary>
+    /// <summary>Encodes an operation. Encoding also checks the limits of all fields.</summary>
     private static QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
         where T : IOperation
     {

@@ -49,7 +49,7 @@ public readonly record struct NewMessage(MessageContent Content)
     };
 }
 
-/// <summary>What became of one published message.</summary>
+/// <summary>The result of publishing one message.</summary>
 /// <param name="Id">The id that the cluster has given to the message.</param>
 /// <param name="Queues">How many queues have stored the message.</param>
 /// <param name="IsDuplicate">Whether the idempotency key or the deduplication id was known, so nothing was stored now.</param>

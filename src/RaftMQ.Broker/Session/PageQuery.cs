@@ -7,7 +7,7 @@ public sealed record PageQuery(int Limit)
     /// <summary>Bytes that each name must contain; empty for all names.</summary>
     public ReadOnlyMemory<byte> Search { get; init; }
 
-    /// <summary>The last name of the previous page; empty for the first page. It needs the ascending order of names.</summary>
+    /// <summary>The last name of the previous page; empty for the first page. Valid only in ascending order by name.</summary>
     public ReadOnlyMemory<byte> After { get; init; }
 
     /// <summary>How many items are skipped.</summary>
@@ -16,7 +16,8 @@ public sealed record PageQuery(int Limit)
     /// <summary>Whether the highest item comes first.</summary>
     public bool IsDescending { get; init; }
 
-    /// <param name="describe">Makes an item of the page. It may be expensive, because it is called only for these items.</param>
+    /// <param name="describe">Builds an item of the page. May be expensive, because it is called only for the page's
+    /// items.</param>
     /// <param name="sortKey">Null to sort by name.</param>
     internal ListPage<TItem> Select<T, TItem>(
         IEnumerable<T> all, Func<T, ReadOnlyMemory<byte>> nameOf, Func<T, TItem> describe, Func<T, long>? sortKey = null)

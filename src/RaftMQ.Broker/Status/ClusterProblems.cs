@@ -5,7 +5,7 @@ using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Broker.Status;
 
-/// <summary>How a member takes part, as far as the reporting node knows.</summary>
+/// <summary>The condition of a member, as far as the reporting node knows.</summary>
 public enum MemberState
 {
     /// <summary>A learner that has no link, and has never replied.</summary>
@@ -41,7 +41,7 @@ public static class ClusterProblems
         _ => MemberState.Active,
     };
 
-    /// <summary>What is special about a member; empty for a voter that is up to date.</summary>
+    /// <summary>Remarks on the condition of a member; empty for a voter that is up to date.</summary>
     public static IReadOnlyList<string> RemarksOn(ClusterMember member, ClusterReport report)
     {
         string? lag = LagOf(member, report) is { } entries and > 0
@@ -66,7 +66,7 @@ public static class ClusterProblems
     /// <summary>What a member that catches up has received so far, and whether its disk is full.</summary>
     public static IReadOnlyList<string> Progress(ClusterMember member, ClusterReport report)
     {
-        // The size of a snapshot is known only at its end.
+        // The total size of a snapshot is unknown until the transfer ends.
         FormattableString received = member switch
         {
             { SnapshotBytes: { } bytes } => (FormattableString)$"receives a snapshot: {bytes >> 20:N0} MiB so far",
@@ -77,7 +77,7 @@ public static class ClusterProblems
         return Fullness(member) is { } full ? [text, full] : [text];
     }
 
-    /// <summary>The nodes that are missing to create the cluster or to elect a leader; null if no node is missing.</summary>
+    /// <summary>Names the nodes that are needed to create the cluster or to elect a leader; null if no node is missing.</summary>
     public static (string What, string Advice)? WhyNoLeader(ClusterReport report) => report switch
     {
         { WaitingFor: { Count: > 0 } awaited } => (
@@ -136,7 +136,7 @@ public static class ClusterProblems
         }
     }
 
-    /// <summary>Why a member does not do its part; null for no fault. The text is used if the member has no remark.</summary>
+    /// <summary>The fault of a member; null for none. The returned text is the fallback if the member has no remark.</summary>
     private static (string Code, string Text, string Advice)? FaultOf(ClusterMember member, NodeFacts? facts, ClusterSurvey all)
     {
         bool hasLeader = all.Report.Leader is not null;
@@ -145,7 +145,7 @@ public static class ClusterProblems
             return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
         }
 
-        // One late reply means little. A leader knows better which members are silent.
+        // One missed reply to the survey proves little. If there is a leader, trust its view of which members are silent.
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
         {
             return (

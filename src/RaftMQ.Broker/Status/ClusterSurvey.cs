@@ -21,10 +21,10 @@ internal sealed class ClusterSurvey
 
     public NodeFacts Own { get; }
 
-    /// <summary>The report of the leader, which knows most; without a leader, the report of this node.</summary>
+    /// <summary>The leader's report, which is the most complete; without a leader, the report of this node.</summary>
     public ClusterReport Report { get; }
 
-    /// <summary>Each member once, also while the member replaces its previous incarnation.</summary>
+    /// <summary>The members. A member that is replacing its previous incarnation appears only once.</summary>
     public IReadOnlyList<OverviewNode> Nodes { get; }
 
     private OverviewNode Describe(ClusterMember member)

@@ -7,19 +7,19 @@ using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Broker.Status;
 
-/// <summary>A virtual host that uses at least 90 % of its own limit, or of its share of a common limit.</summary>
+/// <summary>A virtual host that uses at least 90 % of its own limit, or of its share of a shared limit.</summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Limit">The own limit of the virtual host, or the common limit of all virtual hosts.</param>
+/// <param name="Limit">The virtual host's own limit, or the limit that all virtual hosts share.</param>
 /// <param name="IsOwn">Whether the limit is set for this virtual host alone.</param>
-/// <param name="IsReached">Whether the virtual host, or one of its users, gets no more.</param>
+/// <param name="IsReached">Whether the virtual host, or one of its users, is refused any more of the resource.</param>
 /// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
-/// <param name="Remark">Names the largest user, for the text of the problem.</param>
+/// <param name="Remark">Names the user with the highest usage, for the text of the problem.</param>
 internal sealed record LimitUse(
     Resource Resource, uint VirtualHost, long Used, long Limit, bool IsOwn, bool IsReached, uint? Node = null, string Remark = "")
 {
     private const double Nearly = 0.9;
 
-    /// <summary>A publish may need much space at once. So the last hundredth of the space counts as used.</summary>
+    /// <summary>One publish may need much space. So a limit of space counts as reached when less than 1/100 is free.</summary>
     private const int SmallestFreePart = 100;
 
     /// <summary>The most virtual hosts that a problem list names for one limit.</summary>
@@ -28,7 +28,9 @@ internal sealed record LimitUse(
     /// <summary>A limit that an operator has chosen for one virtual host raises no alarm.</summary>
     public bool IsAlarm => IsReached && !IsOwn;
 
-    /// <summary>The limits that the engine counts. The time is proportional to the number of virtual hosts and users.</summary>
+    /// <summary>
+    /// The usage of the limits that the engine counts. Takes time linear in the number of virtual hosts and users.
+    /// </summary>
     public static LimitUse[] OfCluster(QueueEngine queues)
     {
         var users = new Lazy<ILookup<ulong, string>>(
@@ -37,7 +39,7 @@ internal sealed record LimitUse(
             .OfType<LimitUse>()];
     }
 
-    /// <summary>The connections and channels of a node.</summary>
+    /// <summary>The usage of a node's limits of connections and channels.</summary>
     public static LimitUse[] OfNode(ClientCounts counts, uint node) =>
     [
         .. from resource in (Resource[])[Resource.Connections, Resource.Channels]
@@ -50,7 +52,7 @@ internal sealed record LimitUse(
            select new LimitUse(resource, host.VirtualHost, host.Used, limit, IsOwn: false, host.Used >= share, node),
     ];
 
-    /// <summary>The disk of a node. The limit is the space that all virtual hosts use, plus the unused space.</summary>
+    /// <summary>The usage of a node's disk. The limit is the space that all virtual hosts use, plus the unused space.</summary>
     public static IEnumerable<LimitUse> OfDisk(DiskShare disk, uint node, IReadOnlyCollection<HostSurvey> hosts)
     {
         long limit = hosts.Sum(host => host.DiskBytes) + (disk.UnusedBytes ?? 0);

@@ -28,7 +28,7 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
         }
     }
 
-    /// <summary>A late read keeps its turn, so a replica that hangs collects no reads.</summary>
+    /// <summary>A read that has timed out keeps its turn, so that reads do not pile up in a hanging replica.</summary>
     private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(Func<QueueEngine, TValue> read)
     {
         try

@@ -6,8 +6,8 @@ using RaftMQ.Replica.Capacity;
 namespace RaftMQ.Broker.Status;
 
 /// <summary>
-/// What this node knows about itself. Health, the reports, the overview and the metrics all read from here. No method waits
-/// or needs a leader.
+/// What this node knows about itself. The health checks, the reports, the overview and the metrics all read from here. No method
+/// waits or needs a leader.
 /// </summary>
 public sealed class NodeMonitor(IQueueService queues, NodeOptions options, ClientDirectory clients, string version)
 {
@@ -84,7 +84,7 @@ public interface IHttpLoad
     /// <summary>Cancelled when the node begins to drain its clients.</summary>
     CancellationToken Draining { get; }
 
-    /// <summary>The limits <c>http.…</c> and their use.</summary>
+    /// <summary>The limits of the <c>http</c> settings, with their usage.</summary>
     IReadOnlyList<LimitReport> Limits { get; }
 }
 

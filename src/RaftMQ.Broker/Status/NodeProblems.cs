@@ -5,7 +5,7 @@ using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Broker.Status;
 
-/// <summary>What is wrong with one node, judged by what the node knows itself. Health checks and the overview use this.</summary>
+/// <summary>What is wrong with one node, judged by the node's own status. Health checks and the overview use this.</summary>
 internal static class NodeProblems
 {
     /// <summary>How long a node may be behind and stay ready. Under load a follower is often some milliseconds behind.</summary>
@@ -13,10 +13,10 @@ internal static class NodeProblems
 
     public const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
 
-    /// <summary>A disk or a memory budget is reported from this fraction on.</summary>
+    /// <summary>A disk or a memory budget is reported when this fraction is used.</summary>
     private const double NearlyFull = 0.9;
 
-    /// <summary>The node's log warns from the same day on.</summary>
+    /// <summary>The node's log uses the same threshold for its warning.</summary>
     private const int CertificateWarningDays = 30;
     private const int CertificateCriticalDays = 7;
 
@@ -35,7 +35,9 @@ internal static class NodeProblems
         _ => new Problem(Reason.NotReady),
     };
 
-    /// <summary>Why this node refuses requests, for the overview of every user; null if the node serves them.</summary>
+    /// <summary>
+    /// Why this node refuses requests; null if the node serves them. Every user sees this problem in the overview.
+    /// </summary>
     /// <param name="isHanging">Whether a read of the queues has timed out.</param>
     public static OverviewProblem? WhyRefusing(ClusterReport own, NodeStatus status, bool isHanging) => status switch
     {

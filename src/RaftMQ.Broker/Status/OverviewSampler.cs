@@ -14,7 +14,7 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>No node that hangs may stop the overview, not even this node.</summary>
+    /// <summary>A hanging node must not block the overview, even if that node is this node.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
 
     private readonly LocalReads _reads = new(queues, _timeout);
@@ -76,7 +76,7 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
 /// <param name="timeMs">When the sample began, in milliseconds since 1970.</param>
 /// <param name="queues">Null if the queues could not be read.</param>
 /// <param name="previous">The queues of the previous sample, for rates.</param>
-/// <param name="isHanging">Whether the read of the queues has timed out. Then the status is old.</param>
+/// <param name="isHanging">Whether the read of the queues has timed out. The status is then stale.</param>
 internal sealed class OverviewSample(
     long timeMs, ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? previous, bool isHanging)
 {
@@ -113,7 +113,9 @@ internal sealed class OverviewSample(
         };
     }
 
-    /// <summary>The shared limits of which a virtual host gets no more, for the virtual hosts that a client may see.</summary>
+    /// <summary>
+    /// The shared limits of which a virtual host has used up its share. Covers the virtual hosts that a client may see.
+    /// </summary>
     public IReadOnlyList<LimitAlarm> AlarmsFor(Caller caller) =>
     [
         .. LimitsFor(caller).Where(each => each.Use.IsAlarm).Select(each => new LimitAlarm(
@@ -136,7 +138,7 @@ internal sealed class OverviewSample(
     }
 }
 
-/// <summary>A shared limit of which a virtual host gets no more.</summary>
+/// <summary>A shared limit of which a virtual host has used up its share.</summary>
 /// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
 /// <param name="Text">What is wrong, in the words of the overview.</param>
 public sealed record LimitAlarm(uint? Node, string Resource, string VirtualHost, long Used, long Limit, string Text);

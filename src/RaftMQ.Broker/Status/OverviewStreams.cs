@@ -16,7 +16,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
     private const int MaxStreams = 64;
     private const int MaxStreamsOfUser = 16;
 
-    /// <summary>The last streams are reserved for users with a role.</summary>
+    /// <summary>This many streams are reserved for users with a role.</summary>
     private const int ReservedStreams = 16;
 
     private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(0.8);
@@ -96,7 +96,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
             }
             catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
             {
-                // The node drains its clients, which ends the loop.
+                // The node is draining its clients. The loop condition ends the stream.
             }
         }
 

@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Broker.Status;
 
-// All findings on one queue. The other part of this class names the worst of all queues.
+// Explains one queue in detail. QueueProblems.cs finds the worst of all queues.
 public static partial class QueueProblems
 {
     private const int MaxBindings = 5;
@@ -35,9 +35,7 @@ public static partial class QueueProblems
     public static (string? Queue, string? Exchange) DeadLetterTargetOf(QueueResponse info) =>
         SettingOf(info, "deadLetterQueue") is { } queue ? (queue, null) : (null, SettingOf(info, "deadLetterExchange"));
 
-    /// <summary>
-    /// Nothing is wrong with a ready message: either nobody asks, or the consumers are busy.
-    /// </summary>
+    /// <summary>Why ready messages are not delivered: either no client receives, or the consumers are busy.</summary>
     private static string? Ready(string queue, QueueResponse info)
     {
         bool isSingle = SettingOf(info, "singleActiveConsumer") == "true";
@@ -77,7 +75,7 @@ public static partial class QueueProblems
         : $"{Plural.Of(info.Parked, "message")} parked, because {WhyParked(info)}; to see them: "
             + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
 
-    /// <summary>The API does not say why, so this names what the settings allow.</summary>
+    /// <summary>The API does not report why messages were parked, so this lists the causes that the settings allow.</summary>
     private static string WhyParked(QueueResponse info) => DeadLetterTargetOf(info) switch
     {
         (not null, _) => "the queue for dead letters was missing or full, or they would have gone round in a cycle",
@@ -96,7 +94,7 @@ public static partial class QueueProblems
         _ => $"the queue is empty: nothing is left of {Plural.Of(info.Published, "message")}",
     };
 
-    /// <summary>A mistake in a routing key causes no error: the message is dropped.</summary>
+    /// <summary>Lists the bindings, because a wrong routing key causes no error: the message is silently dropped.</summary>
     private static string? Bindings(QueueFacts facts)
     {
         IEnumerable<string> bindings = facts.Bindings.Take(MaxBindings)
@@ -145,7 +143,7 @@ public static partial class QueueProblems
     private static bool IsFull(QueueResponse info) =>
         IsFullOfBytes(info) || info.Ready + info.Delayed >= (long?)info.Settings.GetValueOrDefault("maxMessages");
 
-    /// <summary>Held and parked messages count in the bytes, but not for the limit. So the result needs both to be 0.</summary>
+    /// <summary>The byte count includes held and parked messages, but the limit does not. So both counts must be 0.</summary>
     private static bool IsFullOfBytes(QueueResponse info) =>
         info.Held + info.Parked == 0 && info.Bytes >= (long?)info.Settings.GetValueOrDefault("maxBytes");
 

@@ -7,10 +7,10 @@ namespace RaftMQ.Broker.Status;
 /// <summary>What is wrong with queues, and what to do. The overview and <c>raftmq queue explain</c> use this.</summary>
 public static partial class QueueProblems
 {
-    /// <summary>For a shorter time, a consumer that settles nothing may just have a long job.</summary>
+    /// <summary>A consumer is stalled if it settles nothing for this long. A shorter silence may just be a long job.</summary>
     internal const int StalledMs = 5 * 60_000;
 
-    /// <summary>Fewer ready messages are no problem, even if nobody receives them.</summary>
+    /// <summary>A queue with fewer ready messages is not reported, even if nobody receives them.</summary>
     private const int UnreadMessages = 1_000;
 
     /// <summary>HTTP workers do not subscribe, so only the time without a receive shows that they have stopped.</summary>

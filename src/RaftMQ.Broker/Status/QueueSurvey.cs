@@ -13,7 +13,7 @@ namespace RaftMQ.Broker.Status;
 internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, long Timestamp)
 {
     /// <summary>Reads each queue and consumer once, and allocates only for problems.</summary>
-    /// <param name="logTimeMs">The log time now, if known. The time of the queues stands still while the cluster is idle.</param>
+    /// <param name="logTimeMs">The current log time, if known. The engine's clock stands still while the cluster is idle.</param>
     public static QueueSurvey Of(QueueEngine queues, long? logTimeMs)
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
@@ -98,10 +98,10 @@ internal sealed class WorstQueues
 /// <param name="Timestamp">On the clock of <see cref="Stopwatch"/>.</param>
 internal sealed record Reading(MessageCounts Counts, long Timestamp)
 {
-    /// <summary>A mean over a shorter time would jump.</summary>
+    /// <summary>A rate over a shorter interval would be too noisy.</summary>
     private static readonly TimeSpan _shortestInterval = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>A mean over a longer time would not show what happens now.</summary>
+    /// <summary>A rate over a longer interval would not show the current traffic.</summary>
     private static readonly TimeSpan _longestInterval = TimeSpan.FromSeconds(10);
 
     public OverviewTotals Totals => new(
