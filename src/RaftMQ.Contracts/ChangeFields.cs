@@ -2,25 +2,23 @@ using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>
-/// The body of a change of the cluster: the addresses of a member, or the next leader.
-/// </summary>
+/// <summary>The body of a cluster change: the addresses of a member, or the next leader.</summary>
 public sealed record ChangeFields
 {
-    /// <summary>Where clients reach the member.</summary>
+    /// <summary>The member's address for clients, as host:port.</summary>
     public string? Client { get; init; }
 
-    /// <summary>Where the other nodes reach it.</summary>
+    /// <summary>The member's address for the other nodes, as host:port.</summary>
     public string? Peer { get; init; }
 
-    /// <summary>The member that it replaces.</summary>
+    /// <summary>The id of the member that the new member replaces.</summary>
     public uint? Replaces { get; init; }
 
-    /// <summary>The node that is to lead.</summary>
+    /// <summary>The id of the next leader.</summary>
     public uint? Node { get; init; }
 }
 
-/// <summary>Generated at build time: what <c>raftmq cluster</c> sends.</summary>
+/// <summary>Source-generated JSON for the requests of <c>raftmq cluster</c>.</summary>
 [JsonSerializable(typeof(ChangeFields))]
 [JsonSerializable(typeof(Dictionary<string, long>))]
 [JsonSourceGenerationOptions(

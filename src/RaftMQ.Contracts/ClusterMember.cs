@@ -38,7 +38,7 @@ public record ClusterMember
     /// <summary>The newest cluster version that the member supports; null without a link to the reporting node.</summary>
     public int? NewestClusterVersion { get; init; }
 
-    /// <summary>How much of a snapshot the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
+    /// <summary>How many snapshot bytes the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
     public long? SnapshotBytes { get; init; }
 
     /// <summary>How long the member has not replied to the reporting leader; null if less than an election timeout.</summary>
@@ -51,13 +51,13 @@ public record ClusterMember
     public bool? OlderCopy { get; init; }
 }
 
-/// <summary>A member, with what the member reports about itself. Those fields are null if it has not responded.</summary>
+/// <summary>A member with its own status. The status fields are null if the member has not responded.</summary>
 public sealed record OverviewNode : ClusterMember
 {
     /// <summary>The role of a member that has not responded.</summary>
     public const string Unreachable = "unreachable";
 
-    /// <summary>For JSON.</summary>
+    /// <summary>For JSON deserialization.</summary>
     public OverviewNode()
     {
     }
@@ -100,6 +100,6 @@ public sealed record OverviewNode : ClusterMember
     /// <summary>Whole days until a certificate expires; null without TLS.</summary>
     public int? CertificateDaysLeft { get; init; }
 
-    /// <summary>What <c>raftmq cluster status</c> says about the member; null for nothing.</summary>
+    /// <summary>The remark that <c>raftmq cluster status</c> shows for the member; null for none.</summary>
     public string? Remark { get; init; }
 }

@@ -4,7 +4,7 @@ namespace RaftMQ.Contracts;
 
 /// <summary>An AMQP connection.</summary>
 /// <param name="Id">The id for closing the connection.</param>
-/// <param name="Session">The session that the connection's consumers name. A restarted node reuses sessions.</param>
+/// <param name="Session">The session id, which the list of consumers refers to. A restarted node reuses session ids.</param>
 /// <param name="Node">The node that the client is connected to.</param>
 /// <param name="Name">The addresses of client and node.</param>
 /// <param name="ClientName">The name that the client has given the connection.</param>
@@ -28,7 +28,7 @@ public sealed record ConnectionReport(
 /// <param name="Unreachable">The nodes that have not responded.</param>
 public sealed record ConnectionList(IReadOnlyList<ConnectionReport> Connections, int Total, IReadOnlyList<uint> Unreachable)
 {
-    /// <summary>The most that offset and limit may be together.</summary>
+    /// <summary>The maximum of offset plus limit.</summary>
     public const int MaxListed = 1_000;
 }
 

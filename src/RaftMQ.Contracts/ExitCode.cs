@@ -1,22 +1,18 @@
 namespace RaftMQ.Contracts;
 
-/// <summary>
-/// The exit codes of <c>raftmq</c>. <c>docs/reference/exit-codes.md</c> describes them.
-/// </summary>
+/// <summary>The exit codes of <c>raftmq</c>. <c>docs/reference/exit-codes.md</c> describes them.</summary>
 /// <param name="Value">The code that the shell sees, 0 to 255.</param>
-/// <param name="Name">What it is called in the documentation.</param>
-/// <param name="Meaning">What happened, in half a sentence.</param>
-/// <param name="NeedsPerson">Whether an operator must correct something first. A supervisor then
-/// does not restart the node.</param>
+/// <param name="Name">The name of the code in the documentation.</param>
+/// <param name="Meaning">What happened, as a clause without a capital or a full stop.</param>
+/// <param name="NeedsPerson">Whether an operator must fix something first. A supervisor then does not restart the node.</param>
 public sealed record ExitCode(int Value, string Name, string Meaning, bool NeedsPerson)
 {
     /// <summary>Success, or a stop by SIGTERM or Ctrl-C.</summary>
     public static readonly ExitCode Ok = new(0, "ok", "success, or stopped with SIGTERM or Ctrl-C", NeedsPerson: false);
 
-    /// <summary>
-    /// A defect of RaftMQ: an invariant did not hold, or an internal error.
-    /// </summary>
-    public static readonly ExitCode InternalError = new(1, "internal-error", "an internal error, a bug of RaftMQ", NeedsPerson: false);
+    /// <summary>A bug of RaftMQ: a violated invariant, or an unexpected exception.</summary>
+    public static readonly ExitCode InternalError = new(
+        1, "internal-error", "an internal error, a bug of RaftMQ", NeedsPerson: false);
 
     /// <summary>The command line or the configuration is wrong.</summary>
     public static readonly ExitCode Configuration = new(
@@ -25,9 +21,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         "the command line or the configuration is wrong",
         NeedsPerson: true);
 
-    /// <summary>
-    /// The data folder is locked, damaged, of a newer format, or belongs to another node or user.
-    /// </summary>
+    /// <summary>The data folder is locked, damaged, of a newer format, or belongs to another node or user.</summary>
     public static readonly ExitCode DataRefused = new(
         3,
         "data-refused",
@@ -52,7 +46,7 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         "the cluster did not respond, or refused the request",
         NeedsPerson: false);
 
-    /// <summary>A login or a certificate was refused, also that of a node that joins.</summary>
+    /// <summary>A login or a certificate was refused. This includes the certificate of a joining node.</summary>
     public static readonly ExitCode AccessRefused = new(
         7,
         "access-refused",
@@ -67,11 +61,11 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
 
     /// <summary>All exit codes, ascending.</summary>
     public static IReadOnlyList<ExitCode> All { get; } =
-        [Ok, InternalError, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused, EntryFailed];
+    [
+        Ok, InternalError, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused,
+        EntryFailed,
+    ];
 
-    /// <summary>
-    /// The meaning of a code, or null if RaftMQ does not define it (128 + n: ended by signal n).
-    /// </summary>
-    /// <param name="value">The code that a process ended with.</param>
+    /// <summary>The exit code with this value; null if RaftMQ does not define it (128 + n means: ended by signal n).</summary>
     public static ExitCode? Find(int value) => All.FirstOrDefault(code => code.Value == value);
 }

@@ -6,21 +6,13 @@ public static class HeaderNames
     /// <summary>In a refusal: the token of its <see cref="Reason"/>.</summary>
     public const string Reason = "RaftMQ-Reason";
 
-    /// <summary>
-    /// The log index at which the answer was decided, as a decimal number. A later request never
-    /// gets a lower one.
-    /// </summary>
+    /// <summary>The log index at which the response was decided, in decimal. A later request never gets a lower index.</summary>
     public const string Index = "RaftMQ-Index";
 
-    /// <summary>
-    /// The client address of the leader, as host:port. A follower sends it if it does not forward
-    /// the request.
-    /// </summary>
+    /// <summary>The leader's client address, as host:port. Sent by a follower that does not forward the request.</summary>
     public const string Leader = "RaftMQ-Leader";
 
-    /// <summary>
-    /// In a refusal without a body: the value of the exceeded limit, then its description.
-    /// </summary>
+    /// <summary>In a refusal without a body: the value of the exceeded limit, then its description.</summary>
     public const string Limit = "RaftMQ-Limit";
 
     /// <summary>The prefix for the headers of a raw message.</summary>
@@ -35,9 +27,6 @@ public static class HeaderNames
     /// <summary>How often a raw message has failed.</summary>
     public const string Failures = "RaftMQ-Failures";
 
-    /// <summary>
-    /// In a request: the key that identifies its repetitions
-    /// (draft-ietf-httpapi-idempotency-key-header).
-    /// </summary>
+    /// <summary>In a request: the key that identifies retries (draft-ietf-httpapi-idempotency-key-header).</summary>
     public const string IdempotencyKey = "Idempotency-Key";
 }

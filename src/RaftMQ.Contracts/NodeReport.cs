@@ -84,7 +84,7 @@ public sealed record NodeReport
     public required IReadOnlyList<MemberReport> Members { get; init; }
 }
 
-/// <summary>A limit and its use.</summary>
+/// <summary>A limit and its usage.</summary>
 /// <param name="Name">The configuration key that sets the limit.</param>
 /// <param name="Used">How much is in use, in the unit of the limit.</param>
 /// <param name="Limit">The value of the limit; null for no limit.</param>

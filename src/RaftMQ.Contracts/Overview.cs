@@ -20,7 +20,7 @@ public sealed record Overview
     /// <summary>The leader that the node knows; null for none.</summary>
     public required uint? Leader { get; init; }
 
-    /// <summary>Whether the totals may be old, because the node is cut off or behind.</summary>
+    /// <summary>Whether the totals may be stale, because the node is cut off or behind.</summary>
     public required bool Stale { get; init; }
 
     /// <summary>What is wrong, the critical problems first.</summary>
@@ -54,7 +54,7 @@ public sealed record OverviewProblem(
     public const string Warning = "warning";
 }
 
-/// <summary>The message counts of one queue or of several. The counters from published to moved only grow.</summary>
+/// <summary>The message counts of one or several queues. The counters from published to moved never decrease.</summary>
 /// <param name="Queues">How many queues are counted.</param>
 /// <param name="Consumers">Subscribed consumers.</param>
 /// <param name="Ready">Messages that can be received.</param>
@@ -65,7 +65,7 @@ public sealed record OverviewProblem(
 /// <param name="Published">Messages that were added.</param>
 /// <param name="Delivered">Deliveries since the reporting node loaded its state.</param>
 /// <param name="Accepted">Messages that consumers have accepted.</param>
-/// <param name="Expired">Messages whose time to live was over.</param>
+/// <param name="Expired">Messages whose time to live has expired.</param>
 /// <param name="Dropped">Messages that were removed from a full queue.</param>
 /// <param name="Moved">Messages that went to another queue: dead letters, and redrives.</param>
 public sealed record OverviewTotals(

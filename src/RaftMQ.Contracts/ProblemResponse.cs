@@ -4,8 +4,8 @@ namespace RaftMQ.Contracts;
 /// <param name="Type">urn:raftmq:error: followed by the code.</param>
 /// <param name="Title">What happened.</param>
 /// <param name="Status">The HTTP status.</param>
-/// <param name="Code">The reason. Its meaning never changes.</param>
-/// <param name="Detail">What is special about this case, and what to do.</param>
+/// <param name="Code">The error code, for programs. The meaning of a code never changes.</param>
+/// <param name="Detail">The details of this case, and what to do.</param>
 /// <param name="Queue">The queue that the problem is about.</param>
 /// <param name="Limit">The limit that was reached.</param>
 /// <param name="Setting">The setting that caused the refusal.</param>
@@ -17,5 +17,5 @@ public sealed record ProblemResponse(
     string? Queue = null, long? Limit = null, string? Setting = null, string? Field = null,
     IReadOnlyList<PublishedMessageResponse>? Messages = null, IReadOnlyList<string>? Results = null);
 
-/// <summary>The request was executed, and there is nothing more to say.</summary>
+/// <summary>The request was executed. The response has no fields.</summary>
 public sealed record EmptyResponse;

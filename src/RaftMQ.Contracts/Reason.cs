@@ -1,16 +1,14 @@
 namespace RaftMQ.Contracts;
 
 /// <summary>
-/// Why a request was not executed. All protocols use this list, and
-/// <c>docs/reference/errors.md</c> describes it. The token is sent in the header
-/// <c>RaftMQ-Reason</c> and as the code of an error object. Its meaning never changes.
+/// Why a request was not executed. All protocols use this list, and <c>docs/reference/errors.md</c> describes it. The token is
+/// sent in the header <c>RaftMQ-Reason</c> and as the code of an error object. The meaning of a token never changes.
 /// </summary>
 /// <param name="Token">The name of the reason in kebab-case.</param>
 /// <param name="Status">The HTTP status (RFC 9110, RFC 4918 for 507, RFC 6585 for 429).</param>
-/// <param name="Title">What happened, in half a sentence.</param>
-/// <param name="Advice">What to do about it.</param>
-/// <param name="RetryAfterSeconds">When to try again at the earliest, for the header
-/// <c>Retry-After</c>; 0 if waiting does not help.</param>
+/// <param name="Title">What happened, as a clause without a capital or a full stop.</param>
+/// <param name="Advice">What the user should do.</param>
+/// <param name="RetryAfterSeconds">The earliest retry, for the header <c>Retry-After</c>; 0 if waiting does not help.</param>
 public sealed record Reason(string Token, int Status, string Title, string Advice, int RetryAfterSeconds = 0)
 {
     /// <summary>A queue of this name exists already.</summary>
@@ -33,20 +31,20 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason QueueInUse = new(
         "queue-in-use", 409, "the queue has consumers; nothing was deleted", "delete it without ifUnused, or stop its consumers");
 
-    /// <summary>The queue gives messages only to subscribed consumers.</summary>
+    /// <summary>The queue delivers messages only to subscribed consumers.</summary>
     public static readonly Reason SingleActiveConsumer = new(
         "single-active-consumer", 409, "only subscribed consumers get messages from this queue",
         "subscribe, or set singleActiveConsumer to false with PATCH /v1/queues/{queue}");
 
-    /// <summary>The queue has no message to give.</summary>
+    /// <summary>The queue has no ready message.</summary>
     public static readonly Reason Empty = new("empty", 404, "the queue has no messages", "ask again later");
 
-    /// <summary>The queue is at one of its own limits.</summary>
+    /// <summary>The queue has reached one of its own limits.</summary>
     public static readonly Reason QueueFull = new(
         "queue-full", 429, "the queue is full", "consume messages, or raise the limit with PATCH /v1/queues/{queue}",
         RetryAfterSeconds: 1);
 
-    /// <summary>All queues together are at a limit of the cluster.</summary>
+    /// <summary>All queues together have reached a limit of the cluster.</summary>
     public static readonly Reason ClusterFull = new(
         "cluster-full", 507, "the limit for all queues together is reached",
         "consume messages of any queue, or raise the limit with raftmq cluster limits");
@@ -82,9 +80,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "exchange-differs", 409, "the exchange exists with other settings",
         "delete it first, or choose another name");
 
-    /// <summary>
-    /// The request deletes only an unused exchange, and the exchange has bindings.
-    /// </summary>
+    /// <summary>The request deletes only an unused exchange, and the exchange has bindings.</summary>
     public static readonly Reason ExchangeInUse = new(
         "exchange-in-use", 409, "the exchange has bindings; nothing was deleted",
         "delete it without ifUnused, or remove its bindings first");
@@ -132,7 +128,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "too-many-vhosts", 429, "the cluster has the maximum number of virtual hosts",
         "delete some first", RetryAfterSeconds: 60);
 
-    /// <summary>A receipt is not one of this queue.</summary>
+    /// <summary>A receipt is malformed, or does not belong to this queue.</summary>
     public static readonly Reason BadReceipt = new(
         "bad-receipt", 400, "the receipt is not valid", "send receipts as POST /v1/queues/{queue}/receive returned them");
 
@@ -140,7 +136,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason PartlyDone = new(
         "partly-done", 409, "only a part of the request was executed", "the response says which part; send the rest again");
 
-    /// <summary>Some messages could not be settled, because their time was over.</summary>
+    /// <summary>Some messages could not be settled, because their leases have expired.</summary>
     public static readonly Reason StaleReceipt = new(
         "stale-receipt", 409, "some messages are no longer held under their receipts",
         "receive them again; the results say which ones, and a longer visibilityTimeoutMs gives more time");
@@ -172,18 +168,18 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason BadIdempotencyKey = new(
         "bad-idempotency-key", 400, "the Idempotency-Key is malformed", "send one key of 1 to 255 visible ASCII characters");
 
-    /// <summary>Not done: no leader was found in time.</summary>
+    /// <summary>Not executed: no leader was found in time.</summary>
     public static readonly Reason NoLeader = new(
         "no-leader", 503, "the cluster has no leader at the moment; nothing was done", "send it again", RetryAfterSeconds: 1);
 
-    /// <summary>Not done: this node was removed from the cluster.</summary>
+    /// <summary>Not executed: this node was removed from the cluster.</summary>
     public static readonly Reason NotAMember = new(
         "not-a-member",
         503,
         "this node was removed from the cluster; nothing was done",
         "send the request to a member; GET /v1/cluster lists them");
 
-    /// <summary>Not done: this node does not lead and does not pass requests on.</summary>
+    /// <summary>Not executed: this node is not the leader, and does not forward requests.</summary>
     public static readonly Reason NotLeader = new(
         "not-leader",
         503,
@@ -191,7 +187,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send the request to the node in the RaftMQ-Leader header",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: the node still reads its disk, or is being brought up to date.</summary>
+    /// <summary>Not executed: the node is still reading its disk, or is catching up.</summary>
     public static readonly Reason NotReady = new(
         "not-ready",
         503,
@@ -199,62 +195,60 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again, or to another node",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: too many requests are in progress.</summary>
+    /// <summary>Not executed: too many requests are in progress.</summary>
     public static readonly Reason Overloaded = new(
         "overloaded", 429, "too many requests are in progress; nothing was done", "send it again", RetryAfterSeconds: 1);
 
-    /// <summary>Not done: a disk or a disk budget is full except for its reserve.</summary>
+    /// <summary>Not executed: a disk or a disk budget is full except for its reserve.</summary>
     public static readonly Reason DiskFull = new(
         "disk-full",
         507,
         "the disk of this node or of the leader is full; nothing was done",
         "consume messages, or free space on the disk; no restart is needed");
 
-    /// <summary>Not done: the memory for queues is used up.</summary>
+    /// <summary>Not executed: the memory for queues is used up.</summary>
     public static readonly Reason MemoryFull = new(
         "memory-full",
         507,
         "the memory for queues is used up; nothing was done",
         "consume messages, delete queues, or give the smallest node more memory");
 
-    /// <summary>
-    /// Not done: fewer than a majority of the nodes have space on their disks.
-    /// </summary>
+    /// <summary>Not executed: fewer than a majority of the nodes have space on their disks.</summary>
     public static readonly Reason NodesFull = new(
         "nodes-full",
         507,
         "too few nodes have free disk space; nothing was done",
         "consume messages, free space on the nodes' disks, or raise their budgets");
 
-    /// <summary>Not done: the node is stopping.</summary>
+    /// <summary>Not executed: the node is stopping.</summary>
     public static readonly Reason Stopping = new(
         "stopping", 503, "this node is stopping; nothing was done", "send it to another node", RetryAfterSeconds: 1);
 
-    /// <summary>Undecided at the deadline: it may still happen.</summary>
+    /// <summary>The request has timed out. It may have been executed, or may still be.</summary>
     public static readonly Reason OutcomeUnknown = new(
         "outcome-unknown", 504, "no result in time; the request may have been executed, or may still be",
         "send it again with the same Idempotency-Key; without a key it may be done twice");
 
-    /// <summary>The number or an address of a member is invalid.</summary>
+    /// <summary>The id or an address of a member is invalid.</summary>
     public static readonly Reason BadMember = new(
         "bad-member",
         400,
         "the number or the addresses of the member are not allowed",
         "use a number of 1 or more, and two addresses as host:port");
 
-    /// <summary>A limit of the cluster may not have this value.</summary>
+    /// <summary>The value is not allowed for this limit of the cluster.</summary>
     public static readonly Reason BadLimit = new(
         "bad-limit", 400, "the limit may not have this value; nothing was changed",
         "GET /v1/cluster/limits shows the current limits");
 
-    /// <summary>The cluster may not be changed like this.</summary>
+    /// <summary>The requested change of the cluster is not allowed.</summary>
     public static readonly Reason ChangeRefused = new(
         "change-refused",
         409,
         "this change of the cluster is not allowed; nothing was done",
         "GET /v1/cluster shows the current members");
 
-    /// <summary>Not done: another change is under way.</summary>
+    /// <summary>Not executed: another change is in progress.</summary>
     public static readonly Reason ChangeUnderWay = new(
         "change-under-way",
         503,
@@ -262,7 +256,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again when GET /v1/cluster shows no joint configuration",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: too few of the future voters answer.</summary>
+    /// <summary>Not executed: too few of the future voters respond.</summary>
     public static readonly Reason TooFewVoters = new(
         "too-few-voters",
         503,
@@ -270,7 +264,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again when they respond; GET /v1/cluster shows which members do not",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not done: no node could take over the leadership at the moment.</summary>
+    /// <summary>Not executed: no node can take over the leadership at the moment.</summary>
     public static readonly Reason TargetNotReady = new(
         "target-not-ready",
         503,
@@ -314,11 +308,11 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason HeadersTooLarge = new(
         "headers-too-large", 431, "the request has too many or too large headers", "send fewer headers, or raise the limit");
 
-    /// <summary>The request ended before its body was whole, or broke the rules of HTTP.</summary>
+    /// <summary>The body of the request is truncated, or the request is not valid HTTP.</summary>
     public static readonly Reason BadRequest = new(
         "bad-request", 400, "the request is not valid HTTP", "send a complete and well-formed request");
 
-    /// <summary>The body came too slowly.</summary>
+    /// <summary>The body arrived too slowly.</summary>
     public static readonly Reason RequestTimeout = new(
         "request-timeout", 408, "the body arrived too slowly; nothing was done", "send it again over a faster connection");
 
@@ -330,7 +324,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason CrossSite = new(
         "cross-site", 403, "requests of other web sites are refused", "send the request from a program, or type the address");
 
-    /// <summary>The client has not shown who it is.</summary>
+    /// <summary>The client's credentials are missing or invalid.</summary>
     public static readonly Reason NotAuthenticated = new(
         "not-authenticated", 401, "the login is refused", "log in with a user and its password, a token or a certificate");
 
@@ -364,7 +358,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "too-many-accounts", 429, "the cluster has the maximum number of users, permissions or tokens",
         "delete some first", RetryAfterSeconds: 60);
 
-    /// <summary>The route does not know this method.</summary>
+    /// <summary>The route does not support this method.</summary>
     public static readonly Reason MethodNotAllowed = new(
         "method-not-allowed", 405, "this path does not support the method", "use one of the methods in the Allow header");
 
@@ -375,7 +369,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "this path does not exist",
         "use one of the paths that the message names");
 
-    /// <summary>A defect of RaftMQ.</summary>
+    /// <summary>A bug of RaftMQ. The outcome of the request is unknown.</summary>
     public static readonly Reason Internal = new(
         "internal-error", 500, "an internal error, a bug of RaftMQ",
         "see the node's log; it is unknown whether the request was executed");

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>A new binding, with queue or toExchange.</summary>
+/// <summary>A new binding. Set either queue or toExchange.</summary>
 /// <param name="Queue">The queue that gets the messages.</param>
 /// <param name="ToExchange">The exchange that gets the messages, instead of a queue.</param>
 /// <param name="RoutingKey">The routing key, or the pattern for a topic exchange; at most 255 bytes.</param>
@@ -22,7 +22,7 @@ public sealed record CreateBindingResponse(uint Id, bool Created);
 /// <summary>A binding from an exchange to a queue or to another exchange.</summary>
 public sealed record BindingResponse
 {
-    /// <summary>Names the binding in a request that removes it.</summary>
+    /// <summary>The id, which a request needs to remove the binding.</summary>
     public required uint Id { get; init; }
 
     /// <summary>The exchange that the messages come from.</summary>
@@ -44,7 +44,7 @@ public sealed record BindingResponse
     public string? Match { get; init; }
 }
 
-// The list is lazy: a node encodes each binding when the client has read the earlier ones.
+// The list is lazy: a node encodes each binding only after the client has read the earlier bindings.
 
 /// <summary>A list of bindings.</summary>
 /// <param name="Total">Only in the list of all bindings: how many bindings match the search.</param>

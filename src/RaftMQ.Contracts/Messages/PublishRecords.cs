@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>A message to publish, with body or bodyBase64.</summary>
+/// <summary>A message to publish. Set either body or bodyBase64.</summary>
 public record MessageRequest
 {
     /// <summary>The payload, if it is text.</summary>
@@ -25,7 +25,7 @@ public record MessageRequest
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? MessageId { get; init; }
 
-    /// <summary>Connects a reply with its request.</summary>
+    /// <summary>Correlates a reply with its request.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? CorrelationId { get; init; }
 
@@ -41,7 +41,7 @@ public record MessageRequest
     [Range(0, byte.MaxValue), DefaultValue(0)]
     public int? Priority { get; init; }
 
-    /// <summary>How long nobody can receive the message.</summary>
+    /// <summary>The delay before the message can be received.</summary>
     [Range(0d, FieldBounds.MaxDelayMs), DefaultValue(0L)]
     public long? DelayMs { get; init; }
 
@@ -49,12 +49,12 @@ public record MessageRequest
     [Range(0d, FieldBounds.MaxDelayMs)]
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>While the queue remembers this id, it stores no other message with the same id.</summary>
+    /// <summary>The queue stores no second message with this id while it remembers the id.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? DeduplicationId { get; init; }
 }
 
-/// <summary>A message to publish to an exchange, with body or bodyBase64.</summary>
+/// <summary>A message to publish to an exchange. Set either body or bodyBase64.</summary>
 public record ExchangeMessageRequest : MessageRequest
 {
     /// <summary>Decides which queues get the message.</summary>
@@ -66,7 +66,7 @@ public record ExchangeMessageRequest : MessageRequest
     public bool? MustRoute { get; init; }
 }
 
-/// <summary>One message for a queue, with body or bodyBase64; or only the field messages.</summary>
+/// <summary>One message for a queue, with body or bodyBase64. To publish several, set only the field messages.</summary>
 [Example("""{"body": "…"}""")]
 public sealed record QueuePublishRequest : MessageRequest
 {
@@ -75,7 +75,7 @@ public sealed record QueuePublishRequest : MessageRequest
     public IReadOnlyList<MessageRequest>? Messages { get; init; }
 }
 
-/// <summary>One message for an exchange, with body or bodyBase64; or only the field messages.</summary>
+/// <summary>One message for an exchange, with body or bodyBase64. To publish several, set only the field messages.</summary>
 [Example("""{"body": "…"}""")]
 public sealed record ExchangePublishRequest : ExchangeMessageRequest
 {
@@ -87,7 +87,7 @@ public sealed record ExchangePublishRequest : ExchangeMessageRequest
 /// <summary>The result of each published message, in the order of the request.</summary>
 public sealed record PublishResponse(IReadOnlyList<PublishedMessageResponse> Messages);
 
-/// <summary>The id of a published message, or the error that refused it.</summary>
+/// <summary>The id of a published message, or the reason why the message was refused.</summary>
 /// <param name="Id">The id of the message.</param>
 /// <param name="Duplicate">Whether the message was published before.</param>
 /// <param name="Queues">How many queues got the message, if it went to an exchange.</param>

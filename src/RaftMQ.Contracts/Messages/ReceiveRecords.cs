@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace RaftMQ.Contracts;
 
 /// <summary>How many messages to receive, and for how long.</summary>
-/// <param name="MaxMessages">The most messages.</param>
-/// <param name="VisibilityTimeoutMs">How long nobody else gets the messages.</param>
+/// <param name="MaxMessages">The maximum number of messages to receive.</param>
+/// <param name="VisibilityTimeoutMs">How long the messages are hidden from other clients.</param>
 /// <param name="WaitMs">How long to wait if there is no message.</param>
 /// <param name="AutoAccept">Whether the messages are removed at once.</param>
 [Example("""{"maxMessages": 10, "visibilityTimeoutMs": 30000, "waitMs": 20000}""")]
@@ -28,7 +28,7 @@ public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages)
 /// <summary>What received and peeked messages have in common.</summary>
 public abstract record MessageResponse
 {
-    /// <summary>The id that the publisher got.</summary>
+    /// <summary>The id that the cluster returned to the publisher.</summary>
     public required string Id { get; init; }
 
     /// <summary>When the message was published or its delay ended, in milliseconds since 1970.</summary>
@@ -37,7 +37,7 @@ public abstract record MessageResponse
     /// <summary>How often the message has failed.</summary>
     public required int Failures { get; init; }
 
-    /// <summary>Whether somebody may have received the message before.</summary>
+    /// <summary>Whether the message may have been delivered before.</summary>
     public required bool Redelivered { get; init; }
 
     /// <summary>The exchange that the message came through.</summary>
@@ -55,7 +55,7 @@ public abstract record MessageResponse
     /// <summary>The publisher's own id of the message.</summary>
     public string? MessageId { get; init; }
 
-    /// <summary>Connects a reply with its request.</summary>
+    /// <summary>Correlates a reply with its request.</summary>
     public string? CorrelationId { get; init; }
 
     /// <summary>The queue for a reply.</summary>
@@ -77,21 +77,21 @@ public abstract record MessageResponse
 /// <summary>A message that the client holds until it settles the message or the visibility timeout ends.</summary>
 public sealed record ReceivedMessageResponse : MessageResponse
 {
-    /// <summary>Settles this delivery, on any node.</summary>
+    /// <summary>Identifies this delivery for settling. Valid on any node.</summary>
     public required string Receipt { get; init; }
 }
 
 /// <summary>A message that stays in its queue.</summary>
 public sealed record PeekedMessageResponse : MessageResponse
 {
-    /// <summary>Where in the queue the message is.</summary>
+    /// <summary>The state of the message in its queue.</summary>
     [AllowedValues("ready", "held", "delayed", "parked")]
     public required string State { get; init; }
 
     /// <summary>When the delay or the visibility timeout ends, in milliseconds since 1970.</summary>
     public long? UntilMs { get; init; }
 
-    /// <summary>The length of the whole payload, if the response has only its beginning.</summary>
+    /// <summary>The length of the whole payload, if the payload in the response is truncated.</summary>
     public int? BodyBytes { get; init; }
 }
 

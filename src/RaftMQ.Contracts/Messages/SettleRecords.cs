@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>What became of received messages.</summary>
+/// <summary>Settles received messages with one outcome.</summary>
 [Example("""{"outcome": "accept", "receipts": ["…"]}""")]
 public record SettleMessagesRequest
 {
@@ -19,7 +19,7 @@ public record SettleMessagesRequest
     [Length(1, FieldBounds.MaxListLength)]
     public required IReadOnlyList<string> Receipts { get; init; }
 
-    /// <summary>Only for release and fail: how long nobody can receive the messages.</summary>
+    /// <summary>Only for release and fail: the delay before the messages can be received again.</summary>
     [Range(0d, FieldBounds.MaxDelayMs)]
     public long? DelayMs { get; init; }
 
@@ -31,7 +31,7 @@ public record SettleMessagesRequest
 /// <summary>The result of each receipt, in the order of the request.</summary>
 public sealed record SettleResponse([property: AllowedValues("done", "stale", "gone")] IReadOnlyList<string> Results);
 
-/// <summary>Messages to settle and messages to publish, all or none.</summary>
+/// <summary>Messages to settle and messages to publish, atomically.</summary>
 /// <param name="Settle">Received messages.</param>
 /// <param name="Publish">New messages, each for a queue or for an exchange.</param>
 [Example(
@@ -40,14 +40,14 @@ public sealed record TransactionRequest(
     [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionSettleRequest>? Settle = null,
     [property: Length(1, FieldBounds.MaxListLength)] IReadOnlyList<TransactionPublishRequest>? Publish = null);
 
-/// <summary>What became of messages that were received from one queue.</summary>
+/// <summary>Settles messages that were received from one queue.</summary>
 public sealed record TransactionSettleRequest : SettleMessagesRequest
 {
     /// <summary>The queue that the messages were received from.</summary>
     public required string Queue { get; init; }
 }
 
-/// <summary>A message of a transaction, with queue or exchange.</summary>
+/// <summary>A message of a transaction. Set either queue or exchange.</summary>
 public sealed record TransactionPublishRequest : ExchangeMessageRequest
 {
     /// <summary>The queue that gets the message.</summary>

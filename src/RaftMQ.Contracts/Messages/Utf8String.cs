@@ -13,8 +13,8 @@ public readonly record struct Utf8String(byte[] Bytes)
     /// <summary>Encodes a text.</summary>
     public static implicit operator Utf8String(string text) => new(Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Unescapes the string that the reader stands at.</summary>
-    /// <exception cref="InvalidOperationException">The token is no string, or is not valid Unicode.</exception>
+    /// <summary>Unescapes the string at the reader's current token.</summary>
+    /// <exception cref="InvalidOperationException">The token is not a string, or is not valid Unicode.</exception>
     public static Utf8String Read(ref Utf8JsonReader reader)
     {
         byte[] utf8 = new byte[reader.HasValueSequence ? reader.ValueSequence.Length : reader.ValueSpan.Length];

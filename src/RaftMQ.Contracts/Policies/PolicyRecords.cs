@@ -7,7 +7,7 @@ namespace RaftMQ.Contracts;
 [Example("""{"pattern": "orders.*", "settings": {"maxMessages": 100000}}""")]
 public sealed record SetPolicyRequest
 {
-    /// <summary>The names of the queues, with * for any text.</summary>
+    /// <summary>The pattern for queue names, in which * matches any text.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public required string Pattern { get; init; }
 
@@ -28,7 +28,7 @@ public sealed record PolicyResponse
     /// <summary>The name of the policy.</summary>
     public required string Policy { get; init; }
 
-    /// <summary>The names of the queues.</summary>
+    /// <summary>The pattern for queue names.</summary>
     public required string Pattern { get; init; }
 
     /// <summary>True in a policy of the management API, whose pattern is a regular expression; otherwise missing.</summary>

@@ -5,7 +5,7 @@ namespace RaftMQ.Contracts;
 
 // The names, ranges and defaults are the rows of SettingTable in RaftMQ.Queues.
 
-/// <summary>Settings of a queue by name. A change leaves the settings alone that it does not name.</summary>
+/// <summary>Settings of a queue by name. In a change, omitted settings keep their values.</summary>
 [Example("""{"maxFailures": 5, "retryDelayMs": 1000}""")]
 public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 
@@ -14,7 +14,7 @@ public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 /// <param name="Ready">Messages that the next request can receive.</param>
 /// <param name="Held">Messages that are received and not yet settled.</param>
 /// <param name="Delayed">Messages that wait for their delay to end.</param>
-/// <param name="Parked">Messages that failed too often or were rejected, and dead letters that could not leave.</param>
+/// <param name="Parked">Messages that failed too often or were rejected, and dead letters that could not be routed.</param>
 /// <param name="Bytes">The size of all messages in the queue.</param>
 /// <param name="Consumers">Subscribed consumers.</param>
 /// <param name="Published">Messages published since the queue was created.</param>

@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>The password and the role of a user. A change leaves alone what it does not name.</summary>
+/// <summary>The password and the role of a user. In a change, omitted fields keep their values.</summary>
 /// <param name="Password">8 to 256 characters; empty for no password.</param>
 [Example("""{"password": "…", "role": "monitor"}""")]
 public sealed record SetUserRequest(

@@ -4,7 +4,7 @@ namespace RaftMQ.Contracts;
 /// <param name="Queues">How many queues the virtual host has.</param>
 public sealed record VirtualHostResponse(string Vhost, int Queues);
 
-/// <summary>The virtual hosts that the user may see, the default one first.</summary>
+/// <summary>The virtual hosts that the user may see. The default virtual host comes first.</summary>
 public sealed record VirtualHostListResponse(IReadOnlyList<VirtualHostResponse> Vhosts);
 
 /// <summary>The virtual host exists.</summary>
