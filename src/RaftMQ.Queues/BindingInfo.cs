@@ -2,14 +2,14 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues;
 
-/// <summary>A binding.</summary>
-/// <param name="Id">Its number. A binding that is removed and added again has another.</param>
-/// <param name="VirtualHost">The number of its virtual host.</param>
-/// <param name="Exchange">The exchange that it leads from.</param>
-/// <param name="Target">The name of the queue or exchange that it leads to.</param>
-/// <param name="ToExchange">Whether that is an exchange.</param>
+/// <summary>A binding from an exchange to a queue or to another exchange.</summary>
+/// <param name="Id">A binding that is removed and added again gets a new id.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Exchange">The name of the source exchange.</param>
+/// <param name="Target">The name of the target queue or exchange.</param>
+/// <param name="ToExchange">Whether the target is an exchange.</param>
 /// <param name="RoutingKey">The routing key, or the pattern of a topic exchange.</param>
-/// <param name="Arguments">What a headers exchange compares.</param>
+/// <param name="Arguments">What a headers exchange compares with the headers of a message.</param>
 public sealed record BindingInfo(
     uint Id,
     uint VirtualHost,

@@ -1,8 +1,7 @@
 namespace RaftMQ.Queues;
 
 /// <summary>A committed log entry, as the engine applies it.</summary>
-/// <param name="Index">Its log index; higher than that of every entry applied before.</param>
-/// <param name="TimeMs">Its log time in milliseconds; it never falls along the log.</param>
-/// <param name="Payload">Its bytes, as <see cref="Entries.BatchWriter"/> made them. They are not
-/// kept.</param>
+/// <param name="Index">The log index; higher than the index of every entry applied before.</param>
+/// <param name="TimeMs">The log time in milliseconds; it never decreases along the log.</param>
+/// <param name="Payload">The bytes that <see cref="Entries.BatchWriter"/> wrote. The engine does not keep them.</param>
 public readonly record struct CommittedEntry(ulong Index, long TimeMs, ReadOnlyMemory<byte> Payload);

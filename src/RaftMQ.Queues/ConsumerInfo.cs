@@ -1,12 +1,12 @@
 namespace RaftMQ.Queues;
 
-/// <summary>A consumer at one moment.</summary>
-/// <param name="Id">Its id; see <see cref="Holder"/>.</param>
-/// <param name="Session">The id of its session.</param>
-/// <param name="IsSubscribed">False if it only holds messages, and gets no more.</param>
-/// <param name="Held">How many messages it holds.</param>
-/// <param name="Prefetch">How many it may hold; 0 if that has no limit.</param>
-/// <param name="Priority">Consumers with a higher one are served first.</param>
-/// <param name="IsExclusive">Whether its queue may have no other consumer.</param>
+/// <summary>The state of a consumer at one moment.</summary>
+/// <param name="Id">The id of the consumer; see <see cref="Holder"/>.</param>
+/// <param name="Session">The id of the consumer's session.</param>
+/// <param name="IsSubscribed">False if the consumer only holds messages, and gets no new deliveries.</param>
+/// <param name="Held">How many messages the consumer holds.</param>
+/// <param name="Prefetch">How many messages the consumer may hold; 0 for no limit.</param>
+/// <param name="Priority">Consumers with a higher priority are served first.</param>
+/// <param name="IsExclusive">Whether the queue may have no other consumer.</param>
 public readonly record struct ConsumerInfo(
     ulong Id, ulong Session, bool IsSubscribed, int Held, int Prefetch, long Priority, bool IsExclusive);

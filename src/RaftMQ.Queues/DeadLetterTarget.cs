@@ -2,12 +2,12 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues;
 
-/// <summary>Where messages go that their queue gives up.</summary>
-/// <param name="Exchange">The exchange that gets them; empty for the default one.</param>
-/// <param name="RoutingKey">Their new routing key; null if they keep the one they have.</param>
+/// <summary>Where a queue sends its dead letters.</summary>
+/// <param name="Exchange">The exchange that gets the dead letters; empty for the default exchange.</param>
+/// <param name="RoutingKey">The new routing key of the dead letters; null keeps the current key.</param>
 public sealed record DeadLetterTarget(Utf8Text Exchange, Utf8Text? RoutingKey)
 {
-    /// <summary>Sends them to one queue of the same virtual host.</summary>
+    /// <summary>A target that sends dead letters to one queue of the same virtual host.</summary>
     public static DeadLetterTarget Queue(string name) => new(default, Utf8Text.Of(name));
 
     internal void Write(PayloadWriter writer)

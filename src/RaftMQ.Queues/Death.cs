@@ -1,13 +1,11 @@
 namespace RaftMQ.Queues;
 
-/// <summary>How often a queue gave up a message for one reason.</summary>
+/// <summary>How often one queue has dead-lettered a message for one reason: an item of the header <c>x-death</c>.</summary>
 /// <param name="Queue">The name of the queue.</param>
-/// <param name="Reason">The reason.</param>
-/// <param name="Count">How often.</param>
-/// <param name="FirstSeconds">When it did so first, in seconds of log time.</param>
-/// <param name="Exchange">The exchange that the message came through the first time; empty for the
-/// default one.</param>
-/// <param name="RoutingKey">Its routing key then.</param>
+/// <param name="FirstSeconds">The log time of the first of these deaths, in seconds.</param>
+/// <param name="Exchange">The exchange that the message came through before the first of these deaths; empty for the default
+/// exchange.</param>
+/// <param name="RoutingKey">The routing key of the message at that time.</param>
 public readonly record struct Death(
     Utf8Text Queue,
     DeathReason Reason,
@@ -16,10 +14,10 @@ public readonly record struct Death(
     Utf8Text Exchange,
     Utf8Text RoutingKey)
 {
-    /// <summary>Whether the headers CC and BCC were routing keys then, too.</summary>
+    /// <summary>Whether the headers CC and BCC were also routing keys at the time of <see cref="FirstSeconds"/>.</summary>
     public bool HadMoreKeys { get; init; }
 
-    /// <summary>Whether it includes the very first death of the message.</summary>
+    /// <summary>Whether this record includes the very first death of the message.</summary>
     public bool IsFirst { get; init; }
 
     /// <summary>The reason as RabbitMQ names it in the header <c>x-death</c>.</summary>

@@ -1,8 +1,6 @@
 namespace RaftMQ.Queues;
 
-/// <summary>
-/// Names one of the <see cref="EngineLimits"/>. The numbers are part of the log format.
-/// </summary>
+/// <summary>Names one of the <see cref="EngineLimits"/>. The numbers are part of the log format.</summary>
 public enum EngineLimit : byte
 {
     /// <summary>No limit.</summary>

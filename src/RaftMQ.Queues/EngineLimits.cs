@@ -3,32 +3,30 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The limits that applying an entry depends on. They are replicated, and the same on every node.
-/// One unit of work is one message that is handed out, returned or removed. The default values are
-/// part of the log format: a limit that has its default value takes no bytes.
+/// The limits that applying an entry depends on. They are replicated, so they are the same on every node. One unit of work is one
+/// message that is delivered, returned or removed. The default values are part of the log format: a limit that has its default
+/// value takes no bytes.
 /// </summary>
 public sealed record EngineLimits
 {
-    /// <summary>
-    /// The longest delay, lease, time to live or other duration: ten years in milliseconds, as in RabbitMQ.
-    /// </summary>
+    /// <summary>The longest delay, lease, time to live or other duration: ten years in milliseconds, as in RabbitMQ.</summary>
     public const long MaxDelayMs = 3_650L * 24 * 60 * 60 * 1_000;
 
     /// <summary>
-    /// How long a suspect message waits for an idle consumer before it becomes ready like others,
-    /// in milliseconds.
+    /// How long a possible poison message waits for an idle consumer before it becomes an ordinary ready message, in
+    /// milliseconds.
     /// </summary>
     public const long IsolationMs = 30_000;
 
-    /// <summary>How long a declaration keeps an auto-delete queue whose consumers end with their node, in milliseconds.</summary>
+    /// <summary>
+    /// How long an auto-delete queue stays after a new declaration if its consumers end with their node's run, in milliseconds.
+    /// </summary>
     public const long SubscribeGraceMs = 60_000;
 
-    /// <summary>
-    /// The highest value of a limit of messages or bytes: 2⁵³, which JSON can represent.
-    /// </summary>
+    /// <summary>The highest value of a limit on messages or bytes: 2⁵³, which JSON can represent exactly.</summary>
     public const long Highest = 1L << 53;
 
-    /// <summary>The limit with the highest number.</summary>
+    /// <summary>The last member of <see cref="EngineLimit"/>.</summary>
     internal const EngineLimit Last = EngineLimit.MaxWorkPerEntry;
 
     private const int HighestMaxQueues = 1_000_000;
@@ -36,57 +34,51 @@ public sealed record EngineLimits
     private const int MaxWork = 1_000_000;
     private const int MaxSteps = 100_000_000;
 
-    /// <summary>Each declaration of a queue compares its name with all policies.</summary>
+    /// <summary>Kept low, because each declaration of a queue matches the queue's name against all policies.</summary>
     private const int HighestMaxPolicies = 1_000;
 
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
 
-    /// <summary>The most queues. Default 30,000. With little memory, <see cref="MaxMemoryBytes"/> comes first.</summary>
+    /// <summary>The most queues. Default 30,000. With little memory, <see cref="MaxMemoryBytes"/> is reached first.</summary>
     public int MaxQueues { get; init; } = 30_000;
 
     /// <summary>The most consumers of all queues together. Default 50,000.</summary>
     public int MaxConsumers { get; init; } = 50_000;
 
-    /// <summary>
-    /// The largest body of a message in bytes. Default 1 MiB, at most 16 MiB.
-    /// </summary>
+    /// <summary>The largest body of a message in bytes. Default 1 MiB, at most 16 MiB.</summary>
     public int MaxMessageBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The most request keys remembered, and the most ids that all queues together remember.
-    /// Default 4,000,000 each.
+    /// The most idempotency keys that are remembered, and the most deduplication ids of all queues together. Default 4,000,000
+    /// each.
     /// </summary>
     public int MaxKeys { get; init; } = 4_000_000;
 
-    /// <summary>
-    /// How long a request key is remembered, in milliseconds. Default ten minutes.
-    /// </summary>
+    /// <summary>How long an idempotency key is remembered, in milliseconds. Default ten minutes.</summary>
     public long IdempotencyKeyWindowMs { get; init; } = 600_000;
 
-    /// <summary>The work of any request. Default 256.</summary>
+    /// <summary>The units of work that every request may use. Default 256.</summary>
     public int WorkPerRequest { get; init; } = 256;
 
-    /// <summary>More work for each message that a request adds or settles. Default 2.</summary>
+    /// <summary>The extra units of work for each message that a request adds or settles. Default 2.</summary>
     public int WorkPerMessage { get; init; } = 2;
 
-    /// <summary>The work of an EndSession, EndRun or AdvanceTime. Default 4,096.</summary>
+    /// <summary>The units of work that an EndSession, EndRun or AdvanceTime may use. Default 4,096.</summary>
     public int WorkPerAdvance { get; init; } = 4_096;
 
     /// <summary>
-    /// The work that AdvanceTime does for one queue before it goes on to the next. Default 1,024.
+    /// The units of work that AdvanceTime spends on one queue before it moves to the next queue. Default 1,024.
     /// </summary>
     public int WorkPerTurn { get; init; } = 1_024;
 
-    /// <summary>The most messages that one purge or redrive treats. Default 2,000.</summary>
+    /// <summary>The most messages that one purge or redrive request processes. Default 2,000.</summary>
     public int MaxMessagesPerPurge { get; init; } = 2_000;
 
-    /// <summary>
-    /// The most messages of all queues together, whoever holds them. Default 100,000,000.
-    /// </summary>
+    /// <summary>The most messages of all queues together, in any state. Default 100,000,000.</summary>
     public long MaxMessages { get; init; } = 100_000_000;
 
-    /// <summary>The most bytes of these messages; a shared body counts once. Default 1 TiB.</summary>
+    /// <summary>The most bytes of all messages together; a shared body counts once. Default 1 TiB.</summary>
     public long MaxBytes { get; init; } = 1L << 40;
 
     /// <summary>The most exchanges. Default 10,000.</summary>
@@ -100,7 +92,7 @@ public sealed record EngineLimits
 
     /// <summary>
     /// The largest size of the state, as <see cref="Footprint"/> counts it. The leader sets this limit to the memory budget of
-    /// the smallest voter. By default there is none.
+    /// the smallest voter. By default there is no limit.
     /// </summary>
     public long MaxMemoryBytes { get; init; } = Highest;
 
@@ -111,14 +103,14 @@ public sealed record EngineLimits
     public int MaxWorkPerRequest { get; init; } = 2_000_000;
 
     /// <summary>
-    /// The steps of <see cref="Work"/> after which an entry is cut: its further requests are not executed. A request may spend a
-    /// third of this on dead letters. Default 600,000, about 30 ms.
+    /// The steps of <see cref="Work"/> after which an entry is cut: its remaining requests are not executed. A request may spend
+    /// a third of these steps on dead letters. Default 600,000, about 30 ms.
     /// </summary>
     public int MaxWorkPerEntry { get; init; } = 600_000;
 
     /// <summary>
     /// The most bytes of the messages of one transaction; a single message may be larger. A node needs several times the size of
-    /// an entry while it writes the entry, so this follows the memory of the smallest voter: 3 MiB at 192 MiB, at most 16 MiB.
+    /// an entry to write the entry, so this limit depends on the memory of the smallest voter: 3 MiB at 192 MiB, at most 16 MiB.
     /// </summary>
     public int MaxTransactionBytes => (int)Math.Clamp(MaxMemoryBytes / 16, MaxMessageBytes, MessageContent.MaxBodyBytes);
 
@@ -126,7 +118,6 @@ public sealed record EngineLimits
     internal int DeadLetterWork => MaxWorkPerEntry / 3;
 
     /// <summary>The value of one limit.</summary>
-    /// <param name="limit">Which.</param>
     public long this[EngineLimit limit] => limit switch
     {
         EngineLimit.MaxQueues => MaxQueues,
@@ -161,7 +152,7 @@ public sealed record EngineLimits
         EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
         EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MaxWork),
 
-        // Without work in each half and in each turn, AdvanceTime would never end what is due.
+        // AdvanceTime needs at least one unit in each half of its budget and in each turn, or it would never finish due work.
         EngineLimit.WorkPerAdvance => new ValueRange(2, MaxWork),
         EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MaxWork),
         EngineLimit.MaxMessages or EngineLimit.MaxBytes or EngineLimit.MaxMemoryBytes => new ValueRange(0, Highest),
@@ -169,8 +160,7 @@ public sealed record EngineLimits
         _ => ValueRange.Empty,
     };
 
-    /// <summary>These limits with another value for one of them.</summary>
-    /// <param name="limit">Which.</param>
+    /// <summary>A copy with a new value for one limit.</summary>
     /// <param name="value">A value that <see cref="RangeOf"/> allows.</param>
     public EngineLimits With(EngineLimit limit, long value) => limit switch
     {

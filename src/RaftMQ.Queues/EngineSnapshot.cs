@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The state of an engine at one moment. It may be read on another thread while the engine goes on.
+/// The state of an engine at one moment. Another thread may read the snapshot while the engine applies further entries.
 /// </summary>
 public sealed class EngineSnapshot : IDisposable
 {
@@ -20,10 +20,10 @@ public sealed class EngineSnapshot : IDisposable
         _captured = new CapturedState(state);
     }
 
-    /// <summary>The index of the last entry that it contains.</summary>
+    /// <summary>The index of the last entry that the snapshot includes.</summary>
     public ulong LastIndex => _captured.Engine.LastIndex;
 
-    /// <summary>The log time of that entry in milliseconds.</summary>
+    /// <summary>The log time of the last included entry, in milliseconds.</summary>
     public long LastTimeMs => _captured.Engine.NowMs;
 
     /// <summary>The hash of the state; see <see cref="QueueEngine.StateHash"/>.</summary>
@@ -34,10 +34,10 @@ public sealed class EngineSnapshot : IDisposable
         queue.Ready.Items().Select(item => item.Value).Concat(queue.Held.Items().Select(item => item.Value.Message)));
 
     /// <summary>
-    /// The bytes in chunks, made one at a time. Each is valid until the next is asked for. The same
-    /// state gives the same bytes on every node.
+    /// Encodes the state lazily, in chunks. A chunk is valid until the next chunk is requested. The same state gives the same
+    /// bytes on every node.
     /// </summary>
-    /// <param name="chunkBytes">About how large a chunk is; at least 1.</param>
+    /// <param name="chunkBytes">The approximate size of a chunk; at least 1.</param>
     public IEnumerable<ReadOnlyMemory<byte>> Encode(int chunkBytes)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(chunkBytes, 1);
@@ -45,8 +45,7 @@ public sealed class EngineSnapshot : IDisposable
     }
 
     /// <summary>
-    /// Lets the engine use the captured memory again. Call it on the thread that applies entries,
-    /// after the last read.
+    /// Lets the engine reuse the captured memory. Call this method on the thread that applies entries, after the last read.
     /// </summary>
     public void Dispose()
     {

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Queues;
 
 /// <summary>The settings of an exchange. They never change.</summary>
-/// <param name="Type">How it chooses bindings.</param>
+/// <param name="Type">How the exchange matches bindings.</param>
 public readonly record struct ExchangeSettings(ExchangeType Type)
 {
     /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
@@ -14,37 +14,41 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     private const int DurableBit = 2;
     private const int TransientBit = 4;
 
-    /// <summary>Whether it is deleted with its last binding to a queue or exchange.</summary>
+    /// <summary>Whether the exchange is deleted when the last binding from it is removed.</summary>
     public bool AutoDelete { get; init; }
 
-    /// <summary>Whether only other exchanges may send it messages.</summary>
+    /// <summary>Whether only other exchanges may send messages to this exchange.</summary>
     public bool IsInternal { get; init; }
 
-    /// <summary>
-    /// The exchange that gets a message if no binding of this one fits. Empty for none.
-    /// </summary>
+    /// <summary>The exchange that gets a message if no binding of this exchange matches. Empty for none.</summary>
     public Utf8Text Alternate { get; init; }
 
     /// <summary>
-    /// Whether a client of RabbitMQ has declared it as durable. It is only compared with later
-    /// declarations, and null fits both values.
+    /// Whether a RabbitMQ client declared the exchange as durable. The flag is only compared with later declarations; null
+    /// matches both values.
     /// </summary>
     public bool? Durable { get; init; }
 
-    /// <summary>The arguments as a client of RabbitMQ wrote them. Later declarations may have others.</summary>
+    /// <summary>The arguments as a RabbitMQ client wrote them. Later declarations may have different arguments.</summary>
     public FieldTable Arguments { get; init; }
 
-    /// <summary>Whether it was declared as <c>x-delayed-message</c>. It routes as <see cref="Type"/> says.</summary>
+    /// <summary>
+    /// Whether the exchange was declared as <c>x-delayed-message</c>. <see cref="Type"/> still decides the routing.
+    /// </summary>
     public bool IsDelayed { get; init; }
 
     /// <summary>
-    /// Whether the arguments name the default exchange as the alternate one. That routes nothing, but beats a policy.
+    /// Whether the arguments name the default exchange as the alternate exchange. This setting routes nothing, but overrides a
+    /// policy.
     /// </summary>
     public bool HasEmptyAlternate { get; init; }
 
     internal bool NamesAlternate => HasEmptyAlternate || !Alternate.IsEmpty;
 
-    /// <summary>Whether another declaration describes the same exchange. Between two protocols, only the effects count.</summary>
+    /// <summary>
+    /// Whether another declaration describes the same exchange. If the declarations come from different protocols, only the
+    /// settings that both protocols have are compared.
+    /// </summary>
     internal bool Matches(in ExchangeSettings other) =>
         (Type, AutoDelete, IsInternal, Alternate) == (other.Type, other.AutoDelete, other.IsInternal, other.Alternate)
         && (Durable is null || other.Durable is null

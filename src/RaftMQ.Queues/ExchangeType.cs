@@ -1,20 +1,20 @@
 namespace RaftMQ.Queues;
 
-/// <summary>How an exchange chooses bindings. The numbers are part of the log format.</summary>
+/// <summary>How an exchange matches bindings. The numbers are part of the log format.</summary>
 public enum ExchangeType : byte
 {
-    /// <summary>Those with the routing key of the message.</summary>
+    /// <summary>A binding matches if its routing key equals the routing key of the message.</summary>
     Direct = 1,
 
-    /// <summary>All of them.</summary>
+    /// <summary>All bindings match.</summary>
     Fanout = 2,
 
     /// <summary>
-    /// Those whose routing key, a pattern, fits that of the message. Both are words between dots; *
-    /// stands for one word, # for any number of words.
+    /// The routing key of a binding is a pattern for the routing key of the message. Both are words separated by dots; * matches
+    /// one word, # any number of words.
     /// </summary>
     Topic = 3,
 
-    /// <summary>Those whose arguments fit the headers of the message.</summary>
+    /// <summary>A binding matches if its arguments match the headers of the message.</summary>
     Headers = 4,
 }

@@ -1,28 +1,25 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Who holds a message: nobody, for one of five reasons; a consumer; or a take without a consumer.
-/// The id of a consumer is (run &lt;&lt; 32 | number), and runs begin at 1, so the ids never meet.
+/// Ids for the holder of a message: a consumer, a receive without a consumer, or one of five states in which no client has the
+/// message. The id of a consumer is (run &lt;&lt; 32 | id within the run). Runs begin at 1, so the ids never collide.
 /// </summary>
 public static class Holder
 {
-    /// <summary>Nobody: the message waits for its time.</summary>
+    /// <summary>The message is delayed.</summary>
     public const ulong Delayed = 1;
 
-    /// <summary>
-    /// Nobody: the message has failed often and waits for an idle consumer, so that it is handed
-    /// out alone.
-    /// </summary>
+    /// <summary>The message has failed often. It waits for an idle consumer, so that it is delivered alone.</summary>
     public const ulong Isolated = 2;
 
-    /// <summary>Nobody: the message has failed too often and waits for a redrive.</summary>
+    /// <summary>The message is parked: it has failed too often and waits for a redrive.</summary>
     public const ulong Parked = 3;
 
-    /// <summary>Nobody: a dead letter that waits for space, its turn or its headers. Users see it as delayed.</summary>
+    /// <summary>The message is a dead letter that waits for space, its turn or its headers. Users see it as delayed.</summary>
     public const ulong DeadLetter = 4;
 
     /// <summary>
-    /// Nobody: the message is a dead letter that found no queue with space, and is retried at its deadline
+    /// The message is a dead letter that found no queue with space, and is retried at its deadline
     /// (<see cref="DeadLetterStrategy.AtLeastOnce"/>). Users see it as delayed.
     /// </summary>
     public const ulong Retried = 5;
@@ -30,20 +27,20 @@ public static class Holder
     private const ulong ReceiveBit = 1UL << 63;
     private const int PlaceBits = 10;
 
-    /// <summary>The id of a consumer or session.</summary>
-    /// <param name="run">The run of its node.</param>
-    /// <param name="id">Its number within the run, from 1.</param>
+    /// <summary>The cluster-wide id of a consumer or session.</summary>
+    /// <param name="run">The run of the node that has the consumer or session.</param>
+    /// <param name="id">The id within the run, from 1.</param>
     public static ulong Of(uint run, uint id) => ((ulong)run << 32) | id;
 
-    /// <summary>The id of a take that names no consumer.</summary>
-    /// <param name="index">The log index of its entry.</param>
-    /// <param name="place">The place of its request in the entry, from 0.</param>
+    /// <summary>The holder id of a receive without a consumer.</summary>
+    /// <param name="index">The log index of the entry with the receive.</param>
+    /// <param name="place">The index of the request in the entry, from 0.</param>
     public static ulong OfReceive(ulong index, int place) => ReceiveBit | (index << PlaceBits) | (uint)place;
 
-    /// <summary>Whether it is a take that names no consumer.</summary>
+    /// <summary>Whether the holder is a receive without a consumer.</summary>
     public static bool IsReceive(ulong holder) => (holder & ReceiveBit) != 0;
 
-    /// <summary>Whether nobody has the message; also for 0, a ready one.</summary>
+    /// <summary>Whether no client has the message. Also true for 0, which marks a ready message.</summary>
     public static bool IsNobody(ulong holder) => holder <= Retried;
 
     /// <summary>The run that a consumer or session belongs to.</summary>

@@ -2,9 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace RaftMQ.Queues;
 
-/// <summary>
-/// Checks invariants of the engine, in release builds too.
-/// </summary>
+/// <summary>Checks invariants of the engine, in release builds too.</summary>
 internal static class Invariant
 {
     public static void Require([DoesNotReturnIf(false)] bool condition, string message)

@@ -3,30 +3,30 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What the engine knows of a message, in 32 bytes. Exchange, routing key, properties and body stay
-/// in the log; see <see cref="Entries.MessageContent"/>.
+/// What the engine knows of a message, in 32 bytes. Exchange, routing key, properties and body stay in the log; see
+/// <see cref="Entries.MessageContent"/>.
 /// </summary>
 public readonly record struct Message : IPageValue
 {
     /// <summary>The most failures that are counted.</summary>
     public const int MaxFailures = (1 << FailureBits) - 1;
 
-    /// <summary>The highest number of a delivery. The next one has the number 1 again.</summary>
+    /// <summary>The highest delivery count. After this value, the count wraps to 1.</summary>
     public const int MaxDeliveryCount = (1 << DeliveryCountBits) - 1;
 
-    /// <summary>The latest log time that fits, in milliseconds.</summary>
+    /// <summary>The latest log time that can be stored, in milliseconds.</summary>
     public const long MaxTimeMs = (1L << (64 - DeliveryCountBits)) - 1;
 
-    /// <summary>The highest log index that fits. At 100,000 entries a second it is reached after 89 years.</summary>
+    /// <summary>The highest log index that can be stored. At 100,000 entries a second it is reached after 89 years.</summary>
     internal const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
 
-    /// <summary>The highest offset and the largest body, in bytes. An entry has half as many.</summary>
+    /// <summary>The highest offset and the largest body, in bytes. The largest entry has half this size.</summary>
     internal const int MaxSize = (1 << SizeBits) - 1;
 
-    /// <summary>The most bytes of a content without its body.</summary>
+    /// <summary>The most bytes of a message's content without the body.</summary>
     internal const int MaxHeadLength = (1 << HeadBits) - 1;
 
-    /// <summary>The bits of <see cref="FailuresAndFlags"/>.</summary>
+    /// <summary>The width of <see cref="FailuresAndFlags"/> in bits.</summary>
     internal const int FailureAndFlagBits = FailureBits + FlagBits;
 
     private const int DeliveryCountBits = 21;
@@ -54,74 +54,73 @@ public readonly record struct Message : IPageValue
         /// <summary>The receipt of the last delivery was used, and is no longer valid.</summary>
         ReceiptClosed = 1,
 
-        /// <summary>It was handed out as the only message of its consumer.</summary>
+        /// <summary>The message was delivered as the only message of its consumer.</summary>
         Alone = 2,
 
-        /// <summary>It is removed, and not returned, when its hold ends.</summary>
+        /// <summary>The message is removed, not returned, when its hold ends.</summary>
         RemoveAtDeadline = 4,
 
-        /// <summary>A consumer may have seen it before.</summary>
+        /// <summary>A consumer may have seen the message before.</summary>
         Redelivered = 8,
 
-        /// <summary>The queue knows how it came there; see <see cref="Origin"/>.</summary>
+        /// <summary>The queue stores an <see cref="Origin"/> for the message.</summary>
         HasOrigin = 16,
 
         /// <summary>Other messages have, or had, the same body.</summary>
         Shared = 32,
 
-        /// <summary>Two bits for the <see cref="DeathReason"/> of a dead letter that waits.</summary>
+        /// <summary>Two bits for the <see cref="DeathReason"/> of a waiting dead letter.</summary>
         Reason = 3 << ReasonShift,
     }
 
-    /// <summary>The log index of the entry with its content.</summary>
+    /// <summary>The log index of the entry that has the content.</summary>
     public ulong Entry => EntryWord >> (PriorityBits + FlagBits);
 
-    /// <summary>Where its content begins in the payload of that entry, in bytes.</summary>
+    /// <summary>Where the content begins in the payload of <see cref="Entry"/>, in bytes.</summary>
     public uint Offset => (uint)(PlaceWord >> (HeadBits + FailureBits));
 
-    /// <summary>The length of its content in bytes.</summary>
+    /// <summary>The length of the content in bytes.</summary>
     public uint Length => BodyLength + (uint)((PlaceWord >> FailureBits) & MaxHeadLength);
 
-    /// <summary>The length of its body in bytes.</summary>
+    /// <summary>The length of the body in bytes.</summary>
     public uint BodyLength => (uint)(BodyWord & MaxSize);
 
-    /// <summary>The priority that its publisher asked for. Its <see cref="Position"/> has the one that its queue obeys.</summary>
+    /// <summary>
+    /// The priority that the publisher asked for. The <see cref="Position"/> has the priority that the queue uses.
+    /// </summary>
     public byte Priority => (byte)(EntryWord >> FlagBits);
 
     /// <summary>
-    /// The log time from which it could be handed out first, in milliseconds: its publish, or the
-    /// end of its delay.
+    /// The log time from which the message could first be delivered, in milliseconds: the time of the publish, or the end of the
+    /// delay.
     /// </summary>
     public long PublishedMs => (long)(TimeWord >> DeliveryCountBits);
 
-    /// <summary>How often it has been handed out. This is the number of its last receipt.</summary>
+    /// <summary>How often the message has been delivered. The latest receipt has this count.</summary>
     public int DeliveryCount => (int)(TimeWord & MaxDeliveryCount);
 
-    /// <summary>
-    /// The log time after which it has expired by its own time to live, in milliseconds; 0 if it
-    /// has none.
-    /// </summary>
+    /// <summary>The log time at which the message's own time to live ends, in milliseconds; 0 if the message has none.</summary>
     public long ExpiresMs => PublishedMs + TimeToLiveMs ?? 0;
 
-    /// <summary>How often it has failed since it was published or redriven.</summary>
+    /// <summary>How often the message has failed since it was published or redriven.</summary>
     public int Failures => (int)(PlaceWord & MaxFailures);
 
-    /// <summary>Whether a consumer may have seen it before this delivery.</summary>
+    /// <summary>Whether a consumer may have seen the message before this delivery.</summary>
     public bool IsRedelivered => Has(Flag.Redelivered);
 
-    /// <summary>Whether the receipt of its last delivery can no longer be used.</summary>
+    /// <summary>Whether the receipt of the last delivery can no longer be used.</summary>
     public bool IsReceiptClosed => Has(Flag.ReceiptClosed);
 
-    /// <summary>Whether it was handed out as the only message of its consumer.</summary>
+    /// <summary>Whether the message was delivered as the only message of its consumer.</summary>
     public bool IsAlone => Has(Flag.Alone);
 
-    /// <summary>Whether it is removed when its hold ends.</summary>
+    /// <summary>Whether the message is removed when its hold ends.</summary>
     public bool IsRemovedAtDeadline => Has(Flag.RemoveAtDeadline);
 
-    /// <summary>Whether its queue has an <see cref="Origin"/> for it.</summary>
+    /// <summary>Whether the queue stores an <see cref="Origin"/> for the message.</summary>
     public bool HasOrigin => Has(Flag.HasOrigin);
 
-    /// <summary>Whether its body was routed to several queues, and is stored once for all of them.</summary>
+    /// <summary>Whether the message was routed to several queues, which share one stored body.</summary>
     public bool IsShared => Has(Flag.Shared);
 
     uint IPageValue.Bytes => Length;
@@ -129,10 +128,10 @@ public readonly record struct Message : IPageValue
     /// <summary>The failures and flags, for snapshots.</summary>
     internal uint FailuresAndFlags => ((uint)Failures << FlagBits) | (uint)Flags;
 
-    /// <summary>Why it died, if it waits as a dead letter.</summary>
+    /// <summary>Why the message was dead-lettered. Valid only for a waiting dead letter.</summary>
     internal DeathReason Reason => (DeathReason)((int)(Flags & Flag.Reason) >> ReasonShift) + 1;
 
-    /// <summary>Its own time to live from <see cref="PublishedMs"/> on, in milliseconds; null for none.</summary>
+    /// <summary>The message's own time to live, counted from <see cref="PublishedMs"/>, in milliseconds; null for none.</summary>
     internal long? TimeToLiveMs => BodyWord <= MaxSize ? null : (long)(BodyWord >> SizeBits) - 1;
 
     private Flag Flags => (Flag)EntryWord;
@@ -149,22 +148,23 @@ public readonly record struct Message : IPageValue
     /// <summary>39 bits for the time to live plus one, 25 for the length of the body.</summary>
     private ulong BodyWord { get; init; }
 
-    /// <summary>A message that was just published, with what a snapshot has besides.</summary>
+    /// <summary>This newly created message with the delivery count, failures and flags from a snapshot.</summary>
     internal Message Restored(int deliveryCount, uint failuresAndFlags) =>
-        WithDeliveryCount(deliveryCount).WithFailures((int)(failuresAndFlags >> FlagBits)).WithFlags(Flag.None, (Flag)failuresAndFlags);
+        WithDeliveryCount(deliveryCount).WithFailures((int)(failuresAndFlags >> FlagBits))
+            .WithFlags(Flag.None, (Flag)failuresAndFlags);
 
-    /// <summary>The message as a dead letter that waits.</summary>
+    /// <summary>The message as a waiting dead letter.</summary>
     internal Message DeadOf(DeathReason reason) => WithFlags(Flag.Reason, (Flag)((int)(reason - 1) << ReasonShift));
 
     /// <summary>The message after one more delivery, with a new receipt.</summary>
     internal Message Delivered(Flag flags) => WithDeliveryCount(DeliveryCount == MaxDeliveryCount ? 1 : DeliveryCount + 1)
         .WithFlags(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline, flags);
 
-    /// <summary>The same content as a new message of another queue.</summary>
+    /// <summary>A new message for another queue, with the same content.</summary>
     internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, BodyLength, Priority, nowMs)
         .Returned((hasOrigin ? Flag.HasOrigin : Flag.None) | (IsShared ? Flag.Shared : Flag.None));
 
-    /// <summary>The message without a time to live of its own, as if it was published now.</summary>
+    /// <summary>The message without a time to live of its own, as if it were published now.</summary>
     internal Message PublishedAgain(long nowMs) =>
         this with { TimeWord = ((ulong)nowMs << DeliveryCountBits) | (uint)DeliveryCount, BodyWord = BodyLength };
 
@@ -174,14 +174,19 @@ public readonly record struct Message : IPageValue
     internal Message WithFailures(int failures) =>
         this with { PlaceWord = (PlaceWord & ~(ulong)MaxFailures) | (uint)Math.Min(failures, MaxFailures) };
 
-    /// <summary>The message with the shorter of its own time to live and this one, in milliseconds; null for none.</summary>
+    /// <summary>
+    /// The message with the shorter of its own time to live and <paramref name="timeToLiveMs"/> (null for no limit).
+    /// </summary>
     internal Message ExpiringWithin(long? timeToLiveMs) => timeToLiveMs is not { } ms || TimeToLiveMs <= ms ? this
         : this with { BodyWord = ((ulong)(ms + 1) << SizeBits) | BodyLength };
 
-    /// <summary>The log time after which it has expired by its own time to live or by this one, in milliseconds.</summary>
+    /// <summary>
+    /// The log time after which the message is expired, by its own time to live or by <paramref name="timeToLiveMs"/>.
+    /// </summary>
     internal long DeadlineMs(long? timeToLiveMs) => PublishedMs + ExpiringWithin(timeToLiveMs).TimeToLiveMs ?? long.MaxValue;
 
-    private Message WithDeliveryCount(int deliveryCount) => this with { TimeWord = (TimeWord & ~(ulong)MaxDeliveryCount) | (uint)deliveryCount };
+    private Message WithDeliveryCount(int deliveryCount) =>
+        this with { TimeWord = (TimeWord & ~(ulong)MaxDeliveryCount) | (uint)deliveryCount };
 
     private Message WithFlags(Flag cleared, Flag set) => this with { EntryWord = (EntryWord & ~(ulong)cleared) | (ulong)set };
 

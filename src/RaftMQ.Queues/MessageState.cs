@@ -1,17 +1,17 @@
 namespace RaftMQ.Queues;
 
-/// <summary>What a message waits for.</summary>
+/// <summary>The state of a message, as users see it.</summary>
 public enum MessageState
 {
-    /// <summary>For the next consumer.</summary>
+    /// <summary>The message waits for the next consumer.</summary>
     Ready,
 
-    /// <summary>For the consumer that has it.</summary>
+    /// <summary>The message is delivered, but not yet settled.</summary>
     Held,
 
-    /// <summary>For its time.</summary>
+    /// <summary>The message waits for the end of its delay.</summary>
     Delayed,
 
-    /// <summary>For a redrive.</summary>
+    /// <summary>The message waits for a redrive.</summary>
     Parked,
 }

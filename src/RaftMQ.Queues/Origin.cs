@@ -4,15 +4,15 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// How a message came into its queue. Messages that were published to their queue by its name have
-/// none. Equal neighbours share one object.
+/// How a message came into its queue. A message that was published directly to a queue by name has no origin. Consecutive
+/// messages with equal origins share one object.
 /// </summary>
 public sealed class Origin : IEquatable<Origin>
 {
     /// <summary>The most different deaths that are remembered.</summary>
     internal const int MaxDeaths = 32;
 
-    /// <summary>The object and its lists, without the encoded bytes.</summary>
+    /// <summary>The memory of the object and its lists, without the encoded bytes.</summary>
     private const int ObjectBytes = 160;
 
     private const int DeathBytes = 64;
@@ -45,13 +45,13 @@ public sealed class Origin : IEquatable<Origin>
         Hash = RecordHash.OfBytes(Identity.Origin, encoded.Span);
     }
 
-    /// <summary>The exchange that it came through last; empty for the default one.</summary>
+    /// <summary>The last exchange that the message came through; empty for the default exchange.</summary>
     public Utf8Text Exchange { get; }
 
-    /// <summary>Its routing key there.</summary>
+    /// <summary>The routing key that the message had at <see cref="Exchange"/>.</summary>
     public Utf8Text RoutingKey { get; }
 
-    /// <summary>The queues that gave it up, the latest first.</summary>
+    /// <summary>The queues that dead-lettered the message, the latest first.</summary>
     public IReadOnlyList<Death> Deaths => _deaths;
 
     /// <summary>Whether the headers CC and BCC of the message are routing keys, too.</summary>
@@ -61,29 +61,31 @@ public sealed class Origin : IEquatable<Origin>
     public bool WasDelayed { get; }
 
     /// <summary>
-    /// The <c>x-delivery-count</c> of its first delivery. In RabbitMQ a quorum queue continues with the rejections by the
-    /// consumers of earlier quorum queues.
+    /// The <c>x-delivery-count</c> of the first delivery. As in RabbitMQ, a quorum queue starts this count at the number of
+    /// rejections in earlier quorum queues.
     /// </summary>
     public int EarlierDeliveries => IsInQuorumQueue ? Rejections : 0;
 
-    /// <summary>How often consumers of quorum queues have made a dead letter of it.</summary>
+    /// <summary>How often consumers of quorum queues have dead-lettered the message by rejecting it.</summary>
     internal int Rejections { get; }
 
-    /// <summary>Whether it has <see cref="Rejections"/>, and is in a quorum queue again.</summary>
+    /// <summary>Whether the message has <see cref="Rejections"/>, and is in a quorum queue again.</summary>
     internal bool IsInQuorumQueue { get; }
 
-    /// <summary>For the copy of a dead letter that waits for one full queue: the number of that queue. Otherwise 0.</summary>
+    /// <summary>
+    /// For the copy of a dead letter that waits for space in one full queue: the id of that queue. Otherwise 0.
+    /// </summary>
     internal uint OwedTo { get; }
 
-    /// <summary>The exchange through which it had come before its latest death.</summary>
+    /// <summary>The exchange that the message came through before its latest death.</summary>
     internal Utf8Text LastExchange { get; }
 
-    /// <summary>Its bytes in a snapshot.</summary>
+    /// <summary>The origin as a snapshot stores it.</summary>
     internal ReadOnlyMemory<byte> Encoded { get; }
 
     internal ulong Hash { get; }
 
-    /// <summary>Its <see cref="Footprint"/>.</summary>
+    /// <summary>The <see cref="Footprint"/> of the origin.</summary>
     internal int MemoryBytes => ObjectBytes + Encoded.Length + (_deaths.Length * DeathBytes);
 
     private bool IsValid { get; }
@@ -106,15 +108,12 @@ public sealed class Origin : IEquatable<Origin>
     internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false, bool wasDelayed = false) =>
         Encode(exchange, routingKey, new Marks(hasMoreKeys, wasDelayed), lastExchange: default, []);
 
-    /// <summary>Reads what a snapshot has; null if it is damaged.</summary>
+    /// <summary>Decodes an origin from a snapshot; null if the bytes are damaged.</summary>
     internal static Origin? Read(ReadOnlyMemory<byte> encoded) =>
         new Origin(encoded.ToArray()) is { IsValid: true } origin ? origin : null;
 
-    /// <summary>The origin of this message after a queue has given it up.</summary>
+    /// <summary>The origin of the message after a queue has dead-lettered it.</summary>
     /// <param name="queue">The name of the queue.</param>
-    /// <param name="reason">Why it gave the message up.</param>
-    /// <param name="nowMs">The log time.</param>
-    /// <param name="target">Where the message goes.</param>
     /// <param name="isQuorum">Whether the queue is a quorum queue.</param>
     internal Origin After(Utf8Text queue, DeathReason reason, long nowMs, DeadLetterTarget target, bool isQuorum = false)
     {
@@ -145,13 +144,13 @@ public sealed class Origin : IEquatable<Origin>
     internal Origin WithOwedTo(uint queue) =>
         Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections), LastExchange, _deaths);
 
-    /// <summary>The origin of this dead letter in a quorum queue. It has the same size.</summary>
+    /// <summary>The origin of this dead letter in a quorum queue. The encoded size stays the same.</summary>
     internal Origin InQuorumQueue() => Rejections == 0 ? this
         : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, OwedTo, Rejections, true), LastExchange, _deaths);
 
     /// <summary>
-    /// Whether the message has been in this queue before, and no consumer has rejected it since.
-    /// Without this check such a message would go round for ever.
+    /// Whether the message has been in this queue before, and no consumer has rejected it since. Without this check, the message
+    /// would loop forever.
     /// </summary>
     internal bool IsCycleTo(Utf8Text queue)
     {

@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The place of a message in its queue: (255 − priority) in the upper 8 bits, the sequence number in
-/// the others. Lower positions are handed out first. A position never changes.
+/// The place of a message in its queue: (255 − priority) in the upper 8 bits, the sequence number in the other bits. Lower
+/// positions are delivered first. A position never changes.
 /// </summary>
 public static class Position
 {
@@ -13,7 +13,7 @@ public static class Position
 
     /// <summary>The position of a message.</summary>
     /// <param name="priority">0 to 255.</param>
-    /// <param name="sequence">Its number in the queue, from 1.</param>
+    /// <param name="sequence">The sequence number in the queue, from 1.</param>
     public static ulong Of(int priority, ulong sequence) => ((ulong)(MaxPriority - priority) << SequenceBits) | sequence;
 
     /// <summary>The sequence number in a position.</summary>

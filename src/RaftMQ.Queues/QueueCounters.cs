@@ -1,17 +1,16 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Counts messages. At any time Published = Accepted + Removed + Expired + Purged + Dropped + Moved
-/// + those that are still in the queue.
+/// Counts messages. At any time, Published = Accepted + Removed + Expired + Purged + Dropped + Moved + the messages that are
+/// still in the queue.
 /// </summary>
-/// <param name="Published">Messages that came in.</param>
+/// <param name="Published">Messages that entered the queue.</param>
 /// <param name="Accepted">Messages that a consumer accepted.</param>
 /// <param name="Removed">Messages that were discarded, or removed at their deadline.</param>
-/// <param name="Expired">Messages whose time to live was over.</param>
+/// <param name="Expired">Messages whose time to live ended.</param>
 /// <param name="Purged">Messages that a purge removed.</param>
 /// <param name="Dropped">Messages that were removed because the queue was full.</param>
-/// <param name="Moved">Messages that went to other queues, as dead letters or back from
-/// there.</param>
+/// <param name="Moved">Messages that moved to other queues, as dead letters or by a redrive to their source.</param>
 public readonly record struct QueueCounters(
     long Published,
     long Accepted,

@@ -9,9 +9,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The replicated state machine: queues, messages, consumers, runs and keys. The same entries in
-/// the same order give the same state, the same results and the same deliveries on every node. It
-/// has no clock; time comes with the entries.
+/// The replicated state machine: queues, messages, consumers, runs and keys. The same entries in the same order give the same
+/// state, the same results and the same deliveries on every node. The engine has no clock; time comes with the entries.
 /// </summary>
 public sealed class QueueEngine
 {
@@ -31,7 +30,7 @@ public sealed class QueueEngine
     /// <summary>The index of the last entry applied.</summary>
     public ulong LastIndex => _state.LastIndex;
 
-    /// <summary>The log time of that entry in milliseconds.</summary>
+    /// <summary>The log time of the last entry applied, in milliseconds.</summary>
     public long LastTimeMs => _state.NowMs;
 
     /// <summary>The limits in force.</summary>
@@ -46,43 +45,41 @@ public sealed class QueueEngine
     /// <summary>How many queues there are.</summary>
     public int QueueCount => _state.Queues.Count;
 
-    /// <summary>No queue has had this number or a higher one, unless the numbers have wrapped after 2³² queues.</summary>
+    /// <summary>No queue has had this id or a higher one, unless the ids have wrapped after 2³² queues.</summary>
     public uint NextQueueId => _state.Queues.NextId;
 
-    /// <summary>The messages of all queues, whoever holds them. The remains of deleted queues do not count.</summary>
+    /// <summary>The messages of all queues, in any state. Messages of deleted queues that await cleanup do not count.</summary>
     public long MessageCount => Used(Resource.Messages) - _state.Queues.Remains.Sum(queue => queue.Messages.Count);
 
-    /// <summary>The bytes of these messages in the log. A shared body counts once.</summary>
+    /// <summary>The bytes of all messages in the log. A shared body counts once.</summary>
     public long MessageBytes => Used(Resource.Bytes);
 
     /// <summary>
-    /// How many request keys are in memory. Some may have expired and wait for an
-    /// <see cref="Operations.AdvanceTime"/>.
+    /// How many idempotency keys are in memory. Expired keys count until an <see cref="Operations.AdvanceTime"/> removes them.
     /// </summary>
     public int RequestKeyCount => (int)_state.Memory.RequestKeys.Items;
 
     /// <summary>
-    /// The size of the state in bytes, the same on every node. <see cref="EngineLimits.MaxMemoryBytes"/> limits it. The state
-    /// usually takes less of the heap. Unused pages and cached routes take about 6 MiB besides.
+    /// The accounted size of the state in bytes, the same on every node and limited by <see cref="EngineLimits.MaxMemoryBytes"/>.
+    /// The real heap usage is usually lower. Unused pages and cached routes take about 6 MiB more.
     /// </summary>
     public long MemoryBytes => _state.MemoryBytes;
 
     /// <summary>
-    /// The most bytes that a snapshot of the state can take, known without taking one. Usually it
-    /// takes a quarter.
+    /// An upper bound for the size of a snapshot, known without taking the snapshot. The real size is usually a quarter of the
+    /// bound.
     /// </summary>
     public long MaxSnapshotBytes => SnapshotEncoder.MaxBytesOf(_state);
 
     /// <summary>
-    /// A hash of the whole state. Equal states have equal hashes on every node. Reading it takes
-    /// time in proportion to the queues that changed since it was read last.
+    /// A hash of the whole state. Equal states have equal hashes on every node. The cost of a read is proportional to the queues
+    /// that changed since the previous read.
     /// </summary>
     public ulong StateHash => _hash.Update();
 
     /// <summary>
-    /// The log time at which the leader should propose the next
-    /// <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 if it should do so at once;
-    /// <see cref="long.MaxValue"/> if nothing is due.
+    /// The log time at which the leader should propose the next <see cref="Operations.AdvanceTime"/>, in milliseconds. 0 means at
+    /// once; <see cref="long.MaxValue"/> means that nothing is due.
     /// </summary>
     public long NextAdvanceMs =>
         _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
@@ -92,10 +89,9 @@ public sealed class QueueEngine
     internal EngineState State => _state;
 
     /// <summary>Applies the next entry of the log.</summary>
-    /// <param name="entry">The entry.</param>
-    /// <param name="results">Receives the results; what it held before is removed.</param>
-    /// <exception cref="FormatException">The payload cannot be read. The node must stop: to go on
-    /// without the entry would give it another state than others.</exception>
+    /// <param name="results">Is cleared, and then filled with the results of the entry.</param>
+    /// <exception cref="FormatException">The payload cannot be read. The node must stop, because without the entry its state
+    /// would differ from the state of other nodes.</exception>
     public void Apply(in CommittedEntry entry, EngineResults results)
     {
         results.Clear();
@@ -122,7 +118,7 @@ public sealed class QueueEngine
         {
             if (results.Work >= _state.Limits.MaxWorkPerEntry)
             {
-                // The later batches in flight must not overtake the rest of this one.
+                // Later batches in flight must not overtake the remaining requests of this batch.
                 results.IsCut = true;
                 _state.Runs.Set(_state.Runs.FindRun(batch.Run)!.Value with { LastBatch = batch.Number + Batch.MaxInFlight });
                 return;
@@ -133,8 +129,8 @@ public sealed class QueueEngine
     }
 
     /// <summary>
-    /// Passes over an entry without executing its requests. Its batch number is used up, so the later batches of its run are
-    /// still applied. Only a recovery may do this, because the state then differs from that of every node that applies the entry.
+    /// Skips an entry without executing its requests. The batch number is used up, so later batches of the run are still applied.
+    /// Only a recovery may skip, because the state then differs from the state of every node that applies the entry.
     /// </summary>
     public void Skip(in CommittedEntry entry)
     {
@@ -146,8 +142,8 @@ public sealed class QueueEngine
     }
 
     /// <summary>
-    /// Frees the whole state, and leaves an empty one. After <see cref="Apply"/> has run out of memory, the state is useless,
-    /// and the process needs memory to report the failure.
+    /// Replaces the whole state by an empty state. After <see cref="Apply"/> has run out of memory, the state is useless, and the
+    /// process needs memory to report the failure.
     /// </summary>
     public void Discard()
     {
@@ -156,24 +152,20 @@ public sealed class QueueEngine
         Begin(EngineState.New());
     }
 
-    /// <summary>
-    /// The same hash as <see cref="StateHash"/>, with all queues hashed again, to check it.
-    /// </summary>
+    /// <summary>Computes <see cref="StateHash"/> from scratch, to check the incremental hash.</summary>
     public ulong ComputeStateHash() => _hash.Compute();
 
-    /// <summary>The state as it is now, to be written while the engine goes on.</summary>
+    /// <summary>Captures the current state, so that it can be written while the engine applies further entries.</summary>
     public EngineSnapshot Capture() => new(_state, StateHash);
 
     /// <summary>
-    /// An engine with the state of a snapshot. It gives the same results as the captured one from
-    /// then on.
+    /// Restores an engine from a snapshot. From then on, the new engine gives the same results as the captured engine.
     /// </summary>
-    /// <param name="chunks">What <see cref="EngineSnapshot.Encode"/> made, in the same
-    /// chunks.</param>
+    /// <param name="chunks">The output of <see cref="EngineSnapshot.Encode"/>, with the same chunk boundaries.</param>
     /// <param name="stateHash">The hash that the state must have.</param>
-    /// <param name="checkSize">Gets <see cref="MemoryBytes"/> and the limits before anything is restored. It may throw.</param>
-    /// <exception cref="FormatException">The bytes are damaged, or those of another
-    /// state.</exception>
+    /// <param name="checkSize">Is called with <see cref="MemoryBytes"/> and the limits before anything is restored. The callback
+    /// may throw.</param>
+    /// <exception cref="FormatException">The bytes are damaged, or belong to another state.</exception>
     public static QueueEngine Restore(
         IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, Action<long, EngineLimits>? checkSize = null)
     {
@@ -187,18 +179,22 @@ public sealed class QueueEngine
     /// <summary>The last run of a node, or null if it never had one.</summary>
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
 
-    /// <summary>Whether dead letters of the queue with this number wait only for their headers or their turn.</summary>
+    /// <summary>Whether the queue with this id has dead letters that wait only for their headers or their turn.</summary>
     public bool IsSendingDeadLetters(uint queue) =>
         _state.Queues.Find(queue)?.NextDeadLetterMs is { } dueMs && (dueMs == long.MaxValue || dueMs <= _state.NowMs + 1);
 
-    /// <summary>The next virtual host after this one that has <see cref="DeadLettersWithoutHeaders"/>, round and round.</summary>
+    /// <summary>
+    /// The next virtual host after <paramref name="after"/> that has <see cref="DeadLettersWithoutHeaders"/>, in round-robin
+    /// order.
+    /// </summary>
     public uint? NextHostWithoutHeaders(uint after) => _state.Queues.NextHostWithoutHeaders(after);
 
     /// <summary>
-    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Nothing may change meanwhile.
+    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Apply no entry while you
+    /// enumerate.
     /// </summary>
-    /// <param name="virtualHost">The number of their virtual host.</param>
-    /// <param name="afterQueue">The list begins after the queue with this number, so that queues take turns.</param>
+    /// <param name="virtualHost">The id of the virtual host.</param>
+    /// <param name="afterQueue">The list begins after the queue with this id, so that queues take turns.</param>
     public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint virtualHost, uint afterQueue)
     {
         Queue? first = _state.Queues.NextWithoutHeaders(virtualHost, afterQueue);
@@ -216,57 +212,55 @@ public sealed class QueueEngine
     /// <summary>The runs that have not ended, one for each node at most.</summary>
     public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);
 
-    /// <summary>A run, or null if it is not the last one of its node.</summary>
+    /// <summary>The run with this id, or null if it is not the last run of its node.</summary>
     public RunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
 
-    /// <summary>The name of a queue, or null if there is none with this number.</summary>
+    /// <summary>The name of the queue with this id, or null if the queue does not exist.</summary>
     public QueueName? NameOfQueue(uint id) => _state.Queues.Find(id)?.Name;
 
-    /// <summary>A queue, or null if there is none of this name.</summary>
+    /// <summary>The queue with this name, or null.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
-    /// <summary>The name of the queue with this number, or null if there is none.</summary>
+    /// <summary>The name of the queue with this id, or null if the queue does not exist.</summary>
     public QueueName? NameOf(uint id) => _state.Queues.Find(id)?.Name;
 
-    /// <summary>The settings of the queue with this number, or null if there is none.</summary>
+    /// <summary>The settings of the queue with this id, or null if the queue does not exist.</summary>
     public QueueSettings? SettingsOf(uint id) => _state.Queues.Find(id)?.Settings;
 
     /// <summary>
-    /// Whether a request with this key would be answered from memory, and not be executed. Only
-    /// a take whose messages are all settled is executed again.
+    /// Whether a request with this idempotency key would get the remembered result instead of being executed. The one exception:
+    /// a receive whose messages are all settled is executed again.
     /// </summary>
     public bool HasRequestKey(ReadOnlySpan<byte> key) => _state.RequestKeys.TryGet(KeyHash.Of(key), _state.NowMs, out _);
 
     /// <summary>
-    /// Whether a take would find a message, unless all have expired. A node asks this for its long
-    /// polls after each entry.
+    /// Whether a receive would find a message, unless all messages have expired. A node checks this for its long polls after each
+    /// entry.
     /// </summary>
     public bool CanReceiveFrom(QueueName name) => HasMessagesToReceive(_state.Queues.Find(name));
 
-    /// <summary>As the other overload, for a queue with this number.</summary>
+    /// <summary>Whether a receive from the queue with this id would find a message, unless all messages have expired.</summary>
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));
 
-    /// <summary>
-    /// All queues in the order of their numbers. Apply nothing while you read them.
-    /// </summary>
+    /// <summary>All queues in the order of their ids. Apply no entry while you enumerate.</summary>
     public IEnumerable<QueueInfo> Queues() => _state.Queues.InOrder.Select(queue => queue.ToInfo());
 
-    /// <summary>The numbers of each queue. Apply nothing while you read them.</summary>
+    /// <summary>The counts of each queue. Apply no entry while you enumerate.</summary>
     public IEnumerable<(QueueName Name, MessageCounts Counts)> Counts() =>
         _state.Queues.InOrder.Select(queue => (queue.Name, queue.Counts));
 
-    /// <summary>The numbers of a queue, or null if there is none of this name.</summary>
+    /// <summary>The counts of the queue with this name, or null if the queue does not exist.</summary>
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
     /// <summary>
-    /// For how many milliseconds of log time nobody has declared a queue or received from it. It
-    /// says nothing while the queue has consumers.
+    /// The milliseconds of log time since a client last declared the queue or received from it. The value is meaningless while
+    /// the queue has consumers.
     /// </summary>
     public long UnusedMsOf(QueueName name) => _state.NowMs - _state.Queues.Find(name)?.UsedAtMs ?? 0;
 
     /// <summary>
-    /// The queues with consumers that have held messages since a log time and settled none, in any
-    /// order, and how many messages these consumers hold. Apply nothing while you read them.
+    /// The queues with stalled consumers, in any order, and how many messages these consumers hold. A consumer is stalled if it
+    /// has held messages since the log time <paramref name="timeMs"/> and has settled none. Apply no entry while you enumerate.
     /// </summary>
     public IEnumerable<(QueueName Name, long Held)> StalledSince(long timeMs) => _state.Consumers.Unordered
         .Where(consumer => consumer.Held > 0 && consumer.ProgressAtMs <= timeMs)
@@ -277,14 +271,12 @@ public sealed class QueueEngine
     public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
 
     /// <summary>
-    /// The messages that no queue got, and that were not refused for it. Like
-    /// <see cref="MessageCounts.Delivered"/>, this is not replicated.
+    /// How many publishes reached no queue and were dropped without a refusal. Like <see cref="MessageCounts.Delivered"/>, this
+    /// counter is not replicated.
     /// </summary>
     public long Unroutable => _state.Unroutable;
 
-    /// <summary>
-    /// The sums over all queues. The counters include deleted queues, so they do not fall.
-    /// </summary>
+    /// <summary>The sums over all queues. The counters include deleted queues, so they never decrease.</summary>
     public MessageCounts Totals()
     {
         MessageCounts totals = CountsOfDeleted;
@@ -296,50 +288,45 @@ public sealed class QueueEngine
         return totals;
     }
 
-    /// <summary>The consumers of a queue by priority and age. Apply nothing meanwhile.</summary>
+    /// <summary>The consumers of a queue by priority and age. Apply no entry while you enumerate.</summary>
     public IEnumerable<ConsumerInfo> ConsumersOf(QueueName name) =>
         (_state.Queues.Find(name)?.Consumers.Ids() ?? []).Select(id => _state.Consumers.Find(id)!.ToInfo());
 
-    /// <summary>The consumers of a session. Apply nothing while you read them.</summary>
+    /// <summary>The consumers of a session. Apply no entry while you enumerate.</summary>
     public IEnumerable<ConsumerInfo> ConsumersOfSession(ulong session) =>
         _state.Consumers.OfSessions(session, session).Select(consumer => consumer.ToInfo());
 
-    /// <summary>
-    /// The names of all queues in the order of their creation. Apply nothing while you read them.
-    /// </summary>
+    /// <summary>The names of all queues in the order of their creation. Apply no entry while you enumerate.</summary>
     public IEnumerable<QueueName> QueueNames() => _state.Queues.InOrder.Select(queue => queue.Name);
 
     /// <summary>
-    /// The messages of a queue in the order of their positions, whoever holds them. Each is found
-    /// when it is asked for. Apply nothing while you read them.
+    /// The messages of a queue in all states, lazily and in the order of their positions. Apply no entry while you enumerate.
     /// </summary>
-    /// <param name="name">The queue; if there is none of this name, there are no messages.</param>
+    /// <param name="name">If no queue has this name, the result is empty.</param>
     public IEnumerable<StoredMessage> Messages(QueueName name) => _state.Queues.Find(name)?.Messages.InOrder() ?? [];
 
     /// <summary>
-    /// The messages of a queue in one state, to look at them. Those that a consumer holds come
-    /// together, all others in the order in which they are handed out. Apply nothing while you read
-    /// them.
+    /// Browses the messages of a queue in one state. Held messages are grouped by consumer; all other messages come in delivery
+    /// order. Apply no entry while you enumerate.
     /// </summary>
-    /// <param name="name">The queue; if there is none of this name, there are no messages.</param>
-    /// <param name="state">The state.</param>
+    /// <param name="name">If no queue has this name, the result is empty.</param>
     public IEnumerable<StoredMessage> Messages(QueueName name, MessageState state) =>
         _state.Queues.Find(name)?.Messages.In(state) ?? [];
 
-    /// <summary>Whether somebody still holds a message that was handed out to them.</summary>
+    /// <summary>Whether the holder of a delivery still holds the message from that delivery.</summary>
     public bool IsHeldBy(in Delivery delivery) =>
         _state.Queues.Find(delivery.Queue)?.Messages.TryGet(delivery.Position, out StoredMessage stored) == true
             && stored.Holder == delivery.Holder
             && stored.Message.DeliveryCount == delivery.Message.DeliveryCount;
 
-    /// <summary>How a message came into its queue; null if by the name of the queue.</summary>
+    /// <summary>How a message came into its queue; null if it was published directly to the queue by name.</summary>
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
 
-    /// <summary>All virtual hosts, the default one first. The list never changes, so any thread may read it.</summary>
+    /// <summary>All virtual hosts, the default one first. The list is immutable, so any thread may read it.</summary>
     public IReadOnlyList<VirtualHostInfo> VirtualHosts() => _state.VirtualHosts.All;
 
-    /// <summary>A virtual host, or null if there is none of this name.</summary>
+    /// <summary>The virtual host with this name, or null.</summary>
     public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name)?.Info;
 
     /// <summary>How much of a resource the cluster uses; 0 for a resource that the nodes count.</summary>
@@ -348,31 +335,32 @@ public sealed class QueueEngine
     /// <summary>How much of a resource a virtual host uses; 0 if there is no such virtual host.</summary>
     public long Used(uint virtualHost, Resource resource) => _state.VirtualHosts.Find(virtualHost)?.Used(resource) ?? 0;
 
-    /// <summary>The consumers of each user in a virtual host, by <see cref="User.TagOf"/>. Apply nothing meanwhile.</summary>
+    /// <summary>
+    /// The consumer count of each user in a virtual host, by <see cref="User.TagOf"/>. Apply no entry while you read the counts.
+    /// </summary>
     public IReadOnlyDictionary<ulong, int> ConsumersByUser(uint virtualHost) =>
         _state.VirtualHosts.FindOrDeleted(virtualHost).ConsumersByUser;
 
-    /// <summary>The refusal that a request would get now if it needed more of a resource, or the default.</summary>
-    /// <param name="virtualHost">The number of its virtual host.</param>
+    /// <summary>
+    /// The refusal that a request for more of a resource would get now; the default value if the amount is available.
+    /// </summary>
+    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
-    /// <param name="amount">How much more.</param>
+    /// <param name="amount">The additional amount.</param>
     public RequestResult Check(uint virtualHost, Resource resource, long amount) => resource == Resource.MemoryBytes
         ? _state.CheckMemory(_state.VirtualHosts.FindOrDeleted(virtualHost), amount, Growth.Publish)
         : _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
 
     /// <summary>
-    /// All exchanges but the default ones, in the order of their creation. Apply nothing while you
-    /// read them.
+    /// All exchanges except the default exchanges, in the order of their creation. Apply no entry while you enumerate.
     /// </summary>
     public IEnumerable<ExchangeInfo> Exchanges() =>
         _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(exchange => exchange.ToInfo());
 
-    /// <summary>An exchange, or null if there is none of this name.</summary>
+    /// <summary>The exchange with this name, or null.</summary>
     public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) => _state.Topology.Find(virtualHost, name)?.ToInfo();
 
-    /// <summary>
-    /// All bindings, in the order of their creation. Apply nothing while you read them.
-    /// </summary>
+    /// <summary>All bindings, in the order of their creation. Apply no entry while you enumerate.</summary>
     public IEnumerable<BindingInfo> Bindings() =>
         _state.Topology.Bindings.Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 

@@ -4,15 +4,15 @@ using System.Text;
 
 namespace RaftMQ.Queues;
 
-/// <summary>The name of a queue. Names of different virtual hosts are different.</summary>
+/// <summary>The name of a queue together with its virtual host.</summary>
 /// <param name="Utf8">The name in UTF-8; see <see cref="IsValid"/>.</param>
-/// <param name="VirtualHost">The number of the virtual host; 0 is the default one.</param>
+/// <param name="VirtualHost">The id of the virtual host; 0 for the default virtual host.</param>
 public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualHost = 0)
 {
     /// <summary>The most bytes of a name.</summary>
     public const int MaxBytes = 255;
 
-    /// <summary>1 to 255 bytes of valid UTF-8 without control characters.</summary>
+    /// <summary>Whether the name has 1 to 255 bytes of valid UTF-8 without control characters.</summary>
     public bool IsValid
     {
         get
@@ -37,15 +37,14 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
         }
     }
 
-    /// <summary>The name in UTF-16.</summary>
-    /// <param name="name">The name.</param>
-    /// <param name="virtualHost">The number of the virtual host.</param>
+    /// <summary>Encodes a name as UTF-8.</summary>
+    /// <param name="virtualHost">The id of the virtual host.</param>
     public static QueueName Of(string name, uint virtualHost = 0) => new(Encoding.UTF8.GetBytes(name), virtualHost);
 
     /// <summary>Names are equal if their bytes and virtual hosts are.</summary>
     public bool Equals(QueueName other) => VirtualHost == other.VirtualHost && Utf8.Span.SequenceEqual(other.Utf8.Span);
 
-    /// <summary>The same in every process.</summary>
+    /// <summary>A hash that is the same in every process.</summary>
     public override int GetHashCode() => (int)XxHash3.HashToUInt64(Utf8.Span, VirtualHost);
 
     /// <summary>The name as text.</summary>

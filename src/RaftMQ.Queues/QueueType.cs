@@ -3,13 +3,13 @@ namespace RaftMQ.Queues;
 /// <summary>The defaults and rules that a queue follows. The numbers are part of the log format.</summary>
 public enum QueueType : byte
 {
-    /// <summary>RaftMQ's own: a queue that was made through <c>/v1</c> or the course API.</summary>
+    /// <summary>RaftMQ's own type: a queue that was created through <c>/v1</c> or the course API.</summary>
     Native = 0,
 
-    /// <summary>Those of a classic queue of RabbitMQ 4.2.</summary>
+    /// <summary>Behaves like a classic queue of RabbitMQ 4.2.</summary>
     Classic = 1,
 
-    /// <summary>Those of a quorum queue of RabbitMQ 4.2.</summary>
+    /// <summary>Behaves like a quorum queue of RabbitMQ 4.2.</summary>
     Quorum = 2,
 }
 
@@ -19,25 +19,26 @@ public enum FailureCounting : byte
     /// <summary>A reported failure, a <c>basic.reject</c> with requeue, the end of a lease, and a lost connection.</summary>
     Failures = 0,
 
-    /// <summary>Also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node.</summary>
+    /// <summary>
+    /// All of <see cref="Failures"/>, and also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node.
+    /// </summary>
     AllReturns = 1,
 
-    /// <summary>No return, as in a classic queue.</summary>
+    /// <summary>No return counts, as in a classic queue.</summary>
     None = 2,
 }
 
 /// <summary>
-/// What happens to a dead letter that has no route, would go round in a cycle, or whose target is full. The numbers are part of
-/// the log format.
+/// What happens to a dead letter that has no route, would loop, or whose target is full. The numbers are part of the log format.
 /// </summary>
 public enum DeadLetterStrategy : byte
 {
     /// <summary>No target gets the dead letter, and it is parked in its queue.</summary>
     Park = 0,
 
-    /// <summary>The other targets get the dead letter, and its queue drops it.</summary>
+    /// <summary>The targets that have space get the dead letter, and the source queue drops it.</summary>
     AtMostOnce = 1,
 
-    /// <summary>The other targets get the dead letter. Its queue keeps it, and retries every second.</summary>
+    /// <summary>The targets that have space get the dead letter. The source queue keeps it, and retries every second.</summary>
     AtLeastOnce = 2,
 }

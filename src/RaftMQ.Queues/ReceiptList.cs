@@ -4,8 +4,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Receipts in their encoded form, so that reading a settle allocates nothing. Each position is
-/// written as the difference to the one before: 2 to 4 bytes a receipt if they are in order.
+/// Receipts in their encoded form, so that reading a settle allocates nothing. Each position is stored as the difference from the
+/// previous position: 2 to 4 bytes per receipt if the receipts are in order.
 /// </summary>
 public readonly struct ReceiptList
 {
@@ -14,16 +14,13 @@ public readonly struct ReceiptList
 
     private ReceiptList(ReadOnlyMemory<byte> encoded, int count) => (Encoded, Count) = (encoded, count);
 
-    /// <summary>How many there are.</summary>
+    /// <summary>The number of receipts.</summary>
     public int Count { get; }
 
     internal ReadOnlyMemory<byte> Encoded { get; }
 
-    /// <summary>
-    /// A list of these receipts. The same receipt may be there twice; the second has its own
-    /// result.
-    /// </summary>
-    /// <param name="receipts">1 to 10,000.</param>
+    /// <summary>Encodes receipts. A receipt may occur twice; each occurrence gets its own result.</summary>
+    /// <param name="receipts">1 to 10,000 receipts.</param>
     public static ReceiptList Of(params ReadOnlySpan<Receipt> receipts)
     {
         var writer = new PayloadWriter();
@@ -38,7 +35,7 @@ public readonly struct ReceiptList
         return new ReceiptList(writer.Written, receipts.Length);
     }
 
-    /// <summary>Reads them in order.</summary>
+    /// <summary>Enumerates the receipts in order.</summary>
     public Enumerator GetEnumerator() => new(this);
 
     internal static ReceiptList Read(ref PayloadReader reader)

@@ -4,27 +4,25 @@ using System.Text;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// A name, routing key or pattern of at most 255 bytes. Clients should send UTF-8, but all bytes
-/// are kept as they are.
+/// A name, routing key or pattern of at most 255 bytes. Clients should send UTF-8, but all bytes are kept as they are.
 /// </summary>
-/// <param name="Bytes">The bytes.</param>
 public readonly record struct Utf8Text(ReadOnlyMemory<byte> Bytes)
 {
     /// <summary>Whether there is no text.</summary>
     public bool IsEmpty => Bytes.IsEmpty;
 
-    /// <summary>The text in UTF-8.</summary>
+    /// <summary>Encodes a string as UTF-8.</summary>
     public static Utf8Text Of(string text) => new(Encoding.UTF8.GetBytes(text));
 
     /// <summary>Texts are equal if their bytes are.</summary>
     public bool Equals(Utf8Text other) => Bytes.Span.SequenceEqual(other.Bytes.Span);
 
-    /// <summary>The same in every process.</summary>
+    /// <summary>A hash that is the same in every process.</summary>
     public override int GetHashCode() => (int)XxHash3.HashToUInt64(Bytes.Span);
 
-    /// <summary>The text, for logs and answers.</summary>
+    /// <summary>The decoded text, for logs and responses.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);
 
-    /// <summary>A copy that does not hold on to the memory of a whole log entry.</summary>
+    /// <summary>A copy that does not keep the memory of a whole log entry alive.</summary>
     internal Utf8Text Copy() => new(Bytes.ToArray());
 }

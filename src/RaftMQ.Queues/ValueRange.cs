@@ -1,9 +1,9 @@
 namespace RaftMQ.Queues;
 
 /// <summary>The values that a setting or a limit may have.</summary>
-/// <param name="Min">The lowest.</param>
-/// <param name="Max">The highest.</param>
-/// <param name="MayBeNull">Whether it may also be null, for no limit.</param>
+/// <param name="Min">The lowest allowed value.</param>
+/// <param name="Max">The highest allowed value.</param>
+/// <param name="MayBeNull">Whether null is also allowed, which means no limit.</param>
 public readonly record struct ValueRange(long Min, long Max, bool MayBeNull = false)
 {
     /// <summary>No value is allowed.</summary>

@@ -1,19 +1,23 @@
 namespace RaftMQ.Queues;
 
-/// <summary>A virtual host. Queues and exchanges of different ones never meet.</summary>
-/// <param name="Id">Its number; 0 for the default one.</param>
-/// <param name="Name">Its name.</param>
+/// <summary>A virtual host. Its queues and exchanges are isolated from those of other virtual hosts.</summary>
+/// <param name="Id">0 for the default virtual host.</param>
 public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
 {
-    /// <summary>The limits that an operator has set for it.</summary>
+    /// <summary>The limits that an operator has set for the virtual host.</summary>
     public ResourceLimits Limits { get => field ?? ResourceLimits.None; init; } = ResourceLimits.None;
 
-    /// <summary>The type of a queue that a client of RabbitMQ declares without one. Classic unless it is set.</summary>
+    /// <summary>The type of a queue that a RabbitMQ client declares without a type. Default classic.</summary>
     public QueueType DefaultQueueType { get; init; } = QueueType.Classic;
 
-    /// <summary>Whether it is being deleted. It accepts nothing new, and disappears with the last of its contents.</summary>
+    /// <summary>
+    /// Whether the virtual host is being deleted. It then accepts nothing new, and disappears when it is empty.
+    /// </summary>
     public bool IsDeleted { get; init; }
 
-    /// <summary>Rises by one when a publish with this <see cref="Entries.Request.Epoch"/> finds no space. It may wrap.</summary>
+    /// <summary>
+    /// Increases by one when a publish with this <see cref="Entries.Request.Epoch"/> is refused for lack of space. The value may
+    /// wrap.
+    /// </summary>
     public uint Epoch { get; init; }
 }

@@ -4,13 +4,15 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// A log entry: format (1 byte), run (4), number of the batch in its run (8), requests. Before each
-/// request stands its length. A length of 0 is followed by the name of the user who sent the next requests, so a name is
-/// stored only where the user changes. All fixed numbers are little-endian.
+/// A log entry: format (1 byte), run (4), batch number within the run (8), requests. Each request is prefixed with its length. A
+/// length of 0 is followed by the name of the user who sent the next requests, so a name is stored only where the user changes.
+/// All fixed-size numbers are little-endian.
 /// </summary>
 public readonly struct Batch
 {
-    /// <summary>The most batches of one run that are sent and not applied. A cut uses up the numbers of all of them.</summary>
+    /// <summary>
+    /// The most batches of one run that are sent but not yet applied. Cutting an entry uses up this many batch numbers.
+    /// </summary>
     public const int MaxInFlight = 64;
 
     internal const byte Format = 1;
@@ -21,21 +23,20 @@ public readonly struct Batch
     private Batch(ReadOnlyMemory<byte> payload, uint run, ulong number, int count) =>
         (_payload, Run, Number, Count) = (payload, run, number, count);
 
-    /// <summary>The run that sent it; 0 for an entry that belongs to none.</summary>
+    /// <summary>The run that sent the batch; 0 for an entry that belongs to no run.</summary>
     public uint Run { get; }
 
-    /// <summary>Its number in its run, from 1; 0 if it belongs to none.</summary>
+    /// <summary>The sequence number of the batch in its run, from 1; 0 for an entry that belongs to no run.</summary>
     public ulong Number { get; }
 
-    /// <summary>How many requests it has.</summary>
+    /// <summary>The number of requests.</summary>
     public int Count { get; }
 
     /// <summary>
-    /// Reads a payload and checks every field of it. A leader does this before it appends a batch,
-    /// so that all nodes can apply it.
+    /// Reads a payload and validates every field. A leader does this before it appends a batch, so that all nodes can apply the
+    /// batch.
     /// </summary>
-    /// <returns>False if the payload is damaged, or has a format or operation that this program
-    /// does not know.</returns>
+    /// <returns>False if the payload is damaged, or has a format or operation that this program does not know.</returns>
     public static bool TryRead(ReadOnlyMemory<byte> payload, out Batch batch)
     {
         var reader = new PayloadReader(payload);
@@ -65,7 +66,7 @@ public readonly struct Batch
         return requests.IsValid && count > 0;
     }
 
-    /// <summary>Reads the run and the number of an entry that was checked before.</summary>
+    /// <summary>Reads the run and the batch number of an entry that was validated before.</summary>
     public static (uint Run, ulong Number) ReadHeader(ReadOnlySpan<byte> payload) =>
         (BinaryPrimitives.ReadUInt32LittleEndian(payload[1..]),
         BinaryPrimitives.ReadUInt64LittleEndian(payload[(1 + sizeof(uint))..]));
@@ -74,8 +75,8 @@ public readonly struct Batch
     public Enumerator GetEnumerator() => new(_payload, isChecked: true);
 
     /// <summary>
-    /// The requests in order, each with the user who sent it. The name is empty for a request of a node itself. Names are only
-    /// for reports: applying never depends on them.
+    /// The requests in order, each with the user who sent it. The name is empty for a node's own request. Names are only for
+    /// reports: applying never depends on them.
     /// </summary>
     public IEnumerable<(Request Request, Utf8Text User)> WithUsers()
     {

@@ -13,7 +13,7 @@ public sealed class BatchWriter
     /// <summary>The usual limit for a batch of several requests: 256 KiB.</summary>
     public const int DefaultMaxBytes = 256 * 1024;
 
-    /// <summary>How much larger than its request an entry with one request is at most.</summary>
+    /// <summary>The most bytes that an entry with a single request adds to the size of that request.</summary>
     public const int OverheadBytes = Batch.HeaderBytes + UserPrefixBytes + MaxUserBytes + MaxLengthBytes;
 
     /// <summary>The most bytes of the name of a user, in UTF-8.</summary>
@@ -32,19 +32,17 @@ public sealed class BatchWriter
     public BatchWriter() => _writer.Bytes(Header);
 
     /// <summary>
-    /// The most bytes of a batch of several requests. A larger request has a batch of its own.
-    /// Default 256 KiB.
+    /// The most bytes of a batch of several requests. A larger request has a batch of its own. Default 256 KiB.
     /// </summary>
     public int MaxBytes { get; init; } = DefaultMaxBytes;
 
-    /// <summary>How many requests it has.</summary>
+    /// <summary>The number of requests in the current batch.</summary>
     public int Count { get; private set; }
 
     /// <summary>Adds a request.</summary>
-    /// <param name="request">What <see cref="Request.Encode"/> made.</param>
-    /// <param name="user">Who sent it, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
-    /// <returns>False if it does not fit: complete this batch first. An empty batch takes any
-    /// request.</returns>
+    /// <param name="request">The output of <see cref="Request.Encode"/>.</param>
+    /// <param name="user">The user who sent the request, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
+    /// <returns>False if the request does not fit: complete this batch first. An empty batch accepts any request.</returns>
     public bool TryAdd(ReadOnlySpan<byte> request, string user = "")
     {
         if (!TryBegin(1, MaxLengthBytes + request.Length, user))
@@ -59,10 +57,10 @@ public sealed class BatchWriter
     }
 
     /// <summary>Adds all requests of a list.</summary>
-    /// <param name="requests">What <see cref="RequestList.Complete"/> returned.</param>
-    /// <param name="count">How many there are.</param>
-    /// <param name="user">Who sent them, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
-    /// <returns>False if they do not fit, as for a single one.</returns>
+    /// <param name="requests">The output of <see cref="RequestList.Complete"/>.</param>
+    /// <param name="count">The number of requests in the list.</param>
+    /// <param name="user">The user who sent the requests, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
+    /// <returns>False if the requests do not fit: complete this batch first.</returns>
     public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "")
     {
         if (!TryBegin(count, requests.Length, user))
@@ -77,7 +75,7 @@ public sealed class BatchWriter
 
     /// <summary>The payload of the batch. The writer is empty afterwards.</summary>
     /// <param name="run">The run of this node, from 1.</param>
-    /// <param name="number">The number of the batch in its run, from 1.</param>
+    /// <param name="number">The sequence number of the batch in its run, from 1.</param>
     public byte[] Complete(uint run, ulong number)
     {
         byte[] payload = _writer.Complete();
@@ -90,8 +88,8 @@ public sealed class BatchWriter
     }
 
     /// <summary>The payload of an entry that belongs to no run.</summary>
-    /// <param name="operation">An <see cref="OpenRun"/>, <see cref="EndRun"/>,
-    /// <see cref="AdvanceTime"/>, <see cref="RouteDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
+    /// <param name="operation">An <see cref="OpenRun"/>, <see cref="EndRun"/>, <see cref="AdvanceTime"/>,
+    /// <see cref="RouteDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
     public static byte[] Alone<T>(in T operation)
         where T : IOperation
     {
@@ -105,7 +103,7 @@ public sealed class BatchWriter
         return writer.Complete(0, 0);
     }
 
-    /// <summary>If the requests fit, writes the name of their user where it differs from the previous one.</summary>
+    /// <summary>Returns whether the requests fit. If they fit and the user has changed, writes the user's name.</summary>
     private bool TryBegin(int requests, int bytes, string user)
     {
         if (user == _user)

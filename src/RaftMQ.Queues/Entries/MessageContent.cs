@@ -1,13 +1,11 @@
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// What a client published. It is one piece of a log entry, and the engine never copies it: a
-/// <see cref="Message"/> says where the piece is.
+/// What a client published. The content is a slice of a log entry, and the engine never copies it: a <see cref="Message"/> stores
+/// the location of the slice.
 /// </summary>
-/// <param name="Exchange">The name of the exchange, at most 255 bytes; empty for the default
-/// exchange.</param>
+/// <param name="Exchange">The name of the exchange, at most 255 bytes; empty for the default exchange.</param>
 /// <param name="RoutingKey">The routing key, at most 255 bytes.</param>
-/// <param name="Body">The body.</param>
 public readonly record struct MessageContent(
     ReadOnlyMemory<byte> Exchange,
     ReadOnlyMemory<byte> RoutingKey,
@@ -16,18 +14,16 @@ public readonly record struct MessageContent(
     /// <summary>The most bytes of a body: 16 MiB.</summary>
     public const int MaxBodyBytes = 16 * 1024 * 1024;
 
-    /// <summary>
-    /// The most bytes of the encoded properties. Clients of AMQP can send half as many.
-    /// </summary>
+    /// <summary>The most bytes of the encoded properties. AMQP clients can send half this size.</summary>
     public const int MaxPropertyBytes = 256 * 1024;
 
-    /// <summary>The most bytes of a content: body, properties, and two names.</summary>
+    /// <summary>The most bytes of the whole content: body, properties, exchange and routing key.</summary>
     public const int MaxBytes = MaxBodyBytes + MaxPropertyBytes + 1024;
 
     /// <summary>AMQP's encoded properties. The engine does not read them.</summary>
     public ReadOnlyMemory<byte> Properties { get; init; }
 
-    /// <summary>Its length in the log, in bytes.</summary>
+    /// <summary>The length of the content in the log, in bytes.</summary>
     public int EncodedBytes
     {
         get
@@ -42,18 +38,14 @@ public readonly record struct MessageContent(
         }
     }
 
-    /// <summary>Where it began in the payload that it was read from.</summary>
+    /// <summary>Where the content begins in the payload that it was read from.</summary>
     internal int Offset { get; private init; }
 
-    /// <summary>
-    /// The content of a message for one queue of the default virtual host, through the default
-    /// exchange.
-    /// </summary>
+    /// <summary>The content of a message for one queue of the default virtual host, through the default exchange.</summary>
     public static MessageContent For(QueueName queue, ReadOnlyMemory<byte> body) => new(default, queue.Utf8, body);
 
-    /// <summary>Reads the content of a message from its piece of the log.</summary>
-    /// <param name="piece">The bytes from <see cref="Message.Offset"/> on, as many as
-    /// <see cref="Message.Length"/>.</param>
+    /// <summary>Reads the content of a message from its slice of the log.</summary>
+    /// <param name="piece"><see cref="Message.Length"/> bytes, starting at <see cref="Message.Offset"/>.</param>
     /// <exception cref="FormatException">The bytes are not the content of a message.</exception>
     public static MessageContent Of(ReadOnlyMemory<byte> piece)
     {
@@ -64,8 +56,7 @@ public readonly record struct MessageContent(
 
     /// <summary>Reads the content of a message from the log.</summary>
     /// <param name="payload">The payload of the entry <see cref="Message.Entry"/>.</param>
-    /// <param name="message">The message.</param>
-    /// <exception cref="FormatException">The payload is that of another entry.</exception>
+    /// <exception cref="FormatException">The payload belongs to another entry.</exception>
     public static MessageContent Of(ReadOnlyMemory<byte> payload, in Message message)
     {
         if (message.Offset + (ulong)message.Length <= (ulong)payload.Length)

@@ -1,13 +1,13 @@
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// Values of settings or limits, by their numbers. In entries and snapshots they are pairs in the
-/// order of the numbers, up to a 0. So a new setting or limit needs no new format.
+/// Values of settings or limits, keyed by enum number. Entries and snapshots store (number, value) pairs in ascending order,
+/// terminated by a 0. So a new setting or limit needs no new format.
 /// </summary>
 internal sealed class NumberedValues : SortedList<byte, long?>
 {
     /// <summary>Sets a value that a client has chosen.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">It is outside its range.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The value is outside the range.</exception>
     public void Set(byte number, long? value, ValueRange range)
     {
         if (!range.Contains(value))
@@ -29,7 +29,6 @@ internal sealed class NumberedValues : SortedList<byte, long?>
         writer.Byte(0);
     }
 
-    /// <param name="reader">The reader.</param>
     /// <param name="rangeOf">The range of the value with this number.</param>
     public static NumberedValues Read(ref PayloadReader reader, Func<byte, ValueRange> rangeOf)
     {

@@ -6,8 +6,8 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// Reads what <see cref="PayloadWriter"/> wrote. It trusts no length: after a field that is not
-/// whole or not allowed, <see cref="IsValid"/> is false and all further fields are empty.
+/// Reads what <see cref="PayloadWriter"/> wrote, and checks every length. After a truncated or invalid field,
+/// <see cref="IsValid"/> is false and all further fields read as empty.
 /// </summary>
 internal ref struct PayloadReader
 {
@@ -28,7 +28,7 @@ internal ref struct PayloadReader
 
     public readonly bool IsAtEnd => Offset == _bytes.Length;
 
-    /// <summary>Where all fields end.</summary>
+    /// <summary>The offset at which the input ends.</summary>
     public readonly int Length => _bytes.Length;
 
     public void Require(bool condition) => IsValid &= condition;
@@ -67,9 +67,7 @@ internal ref struct PayloadReader
         return (long)(value >> 1) ^ -(long)(value & 1);
     }
 
-    /// <summary>
-    /// A number of up to 32 bits that was written as a <see cref="PayloadWriter.Number"/>.
-    /// </summary>
+    /// <summary>A number of up to 32 bits that was written as a <see cref="PayloadWriter.Number"/>.</summary>
     public uint SmallNumber() => (uint)Number(uint.MaxValue);
 
     public uint UInt32() => Take(sizeof(uint)) is { Length: > 0 } taken ? BinaryPrimitives.ReadUInt32LittleEndian(taken) : 0;
@@ -86,7 +84,7 @@ internal ref struct PayloadReader
 
     public Utf8Text Text() => new(ShortBytes());
 
-    /// <summary>A copy, which does not hold on to the memory of the whole entry.</summary>
+    /// <summary>Returns a copy, so that the table does not keep the memory of the whole entry alive.</summary>
     public FieldTable Table(int maxBytes) => new(Bytes((int)Number(maxBytes)).ToArray());
 
     public string String(int maxBytes = byte.MaxValue)
@@ -102,7 +100,7 @@ internal ref struct PayloadReader
         return new QueueName(ShortBytes(), virtualHost);
     }
 
-    /// <summary>All bytes from an earlier <see cref="Offset"/> up to this one.</summary>
+    /// <summary>All bytes from <paramref name="start"/> up to the current <see cref="Offset"/>.</summary>
     public readonly ReadOnlyMemory<byte> Since(int start) => _memory[start..Offset];
 
     private ulong Unsigned()
@@ -111,7 +109,7 @@ internal ref struct PayloadReader
         return value < 0x80 ? value : UnsignedFrom(value & 0x7F);
     }
 
-    /// <summary>The rest of a number with more than one byte.</summary>
+    /// <summary>Reads the remaining bytes of a multi-byte number.</summary>
     private ulong UnsignedFrom(ulong value)
     {
         for (int shift = 7; shift < 64; shift += 7)

@@ -5,8 +5,7 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// Writes the fields of entries and snapshots one after the other. Numbers have 7 bits a byte, the
-/// lowest first.
+/// Writes the fields of entries and snapshots in sequence. Numbers are varints: 7 bits per byte, the lowest bits first.
 /// </summary>
 internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 * 1024 * 1024)
 {
@@ -16,14 +15,16 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Count);
 
-    /// <summary>Begins again. The memory of a large message is released.</summary>
+    /// <summary>Empties the writer. A buffer that grew for a large message is released.</summary>
     public void Clear()
     {
         Count = 0;
         _bytes = _bytes.Length > largestKeptBytes ? new byte[capacity] : _bytes;
     }
 
-    /// <summary>The bytes that were written. The writer is empty afterwards. A large message is not copied once more.</summary>
+    /// <summary>
+    /// Returns the written bytes and empties the writer. A large, exactly full buffer is returned without a copy.
+    /// </summary>
     public byte[] Complete()
     {
         byte[] written = Count == _bytes.Length && Count > largestKeptBytes ? _bytes : Written.ToArray();
@@ -42,7 +43,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         Unsigned((ulong)value);
     }
 
-    /// <summary>A number of either sign; short if it is near 0.</summary>
+    /// <summary>A signed number in zigzag encoding, which is short for values near 0.</summary>
     public void SignedNumber(long value) => Unsigned((ulong)((value << 1) ^ (value >> 63)));
 
     public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(sizeof(uint)), value);
@@ -51,7 +52,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
-    /// <summary>At most 255 bytes, after their length.</summary>
+    /// <summary>At most 255 bytes, with a length prefix.</summary>
     public void ShortBytes(ReadOnlySpan<byte> value)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, byte.MaxValue);
@@ -61,14 +62,14 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Text(Utf8Text text) => ShortBytes(text.Bytes.Span);
 
-    /// <summary>Fields after their length.</summary>
+    /// <summary>A field table, with a length prefix.</summary>
     public void Table(FieldTable table)
     {
         Number(table.Encoded.Length);
         Bytes(table.Encoded.Span);
     }
 
-    /// <summary>A text in UTF-8, after its length.</summary>
+    /// <summary>A text in UTF-8, with a length prefix.</summary>
     public void String(string text)
     {
         int bytes = Encoding.UTF8.GetByteCount(text);

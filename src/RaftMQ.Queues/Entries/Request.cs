@@ -3,12 +3,12 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// A request of a batch: flags (1 byte), the key and the epoch if it has them, and one operation. It is applied
-/// whole or not at all.
+/// A request in a batch: flags (1 byte), an optional idempotency key or epoch, and one operation. A request is applied
+/// atomically.
 /// </summary>
 public readonly struct Request
 {
-    /// <summary>The most bytes of a request key.</summary>
+    /// <summary>The most bytes of an idempotency key.</summary>
     public const int MaxKeyBytes = 255;
 
     private const byte HasKey = 1;
@@ -23,38 +23,34 @@ public readonly struct Request
         (Place, Kind, Key) = (place, kind, key);
     }
 
-    /// <summary>Its place in the batch, from 0.</summary>
+    /// <summary>The index of the request in the batch, from 0.</summary>
     public int Place { get; }
 
-    /// <summary>Its operation.</summary>
+    /// <summary>The kind of the operation.</summary>
     public OperationKind Kind { get; }
 
-    /// <summary>
-    /// The client's key for it: if it comes again, it is not executed again. Empty for none.
-    /// </summary>
+    /// <summary>The client's idempotency key: a repeated request with this key is not executed again. Empty for none.</summary>
     public ReadOnlyMemory<byte> Key { get; }
 
     /// <summary>
     /// Keeps the order of publishes that are in flight together (docs/decisions/0036). The publish is refused with
-    /// <see cref="Results.Refusal.StaleEpoch"/> unless this is the <see cref="VirtualHostInfo.Epoch"/> of its virtual host. Null
-    /// for no such check.
+    /// <see cref="Results.Refusal.StaleEpoch"/> unless this value equals the <see cref="VirtualHostInfo.Epoch"/> of its virtual
+    /// host. Null disables the check.
     /// </summary>
     public uint? Epoch { get; private init; }
 
-    /// <summary>The bytes of its operation: the same request has the same ones.</summary>
+    /// <summary>The encoded operation. A repeated request has the same bytes.</summary>
     internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
 
-    /// <summary>Its operation, from after the kind.</summary>
+    /// <summary>A reader at the first field of the operation, after the kind.</summary>
     internal PayloadReader Reader => new(_payload, _start + 1);
 
     internal OperationType Type => OperationType.Find(Kind)!;
 
-    /// <summary>The bytes of a request, for <see cref="BatchWriter.TryAdd"/>.</summary>
-    /// <param name="operation">The operation.</param>
-    /// <param name="key">At most 255 bytes; empty for none.</param>
-    /// <param name="epoch">See <see cref="Epoch"/>. Only a publish without a key may have one.</param>
-    /// <exception cref="ArgumentException">A field is outside its limits, or the operation takes no
-    /// key.</exception>
+    /// <summary>Encodes a request for <see cref="BatchWriter.TryAdd"/>.</summary>
+    /// <param name="key">The idempotency key, at most 255 bytes; empty for none.</param>
+    /// <param name="epoch">See <see cref="Epoch"/>. Only a publish without a key may have an epoch.</param>
+    /// <exception cref="ArgumentException">A field is outside its limits, or the operation allows no key.</exception>
     public static byte[] Encode<T>(in T operation, ReadOnlySpan<byte> key = default, uint? epoch = null)
         where T : IOperation
     {
@@ -63,7 +59,7 @@ public readonly struct Request
         return writer.Complete();
     }
 
-    /// <summary>The operation of a request that <see cref="Encode"/> has made.</summary>
+    /// <summary>Decodes the operation from the output of <see cref="Encode"/>.</summary>
     public static IOperation Decode(ReadOnlyMemory<byte> encoded)
     {
         TryRead(encoded, 0, 0, isChecked: true, out Request request);
@@ -99,10 +95,8 @@ public readonly struct Request
     /// <summary>Reads a request that ends where <paramref name="payload"/> ends.</summary>
     /// <param name="payload">The payload of the entry, up to the end of the request.</param>
     /// <param name="start">Where the request begins.</param>
-    /// <param name="place">Its place in the batch.</param>
-    /// <param name="isChecked">Whether all of it was checked before, so that the operation need not
-    /// be read.</param>
-    /// <param name="request">The request.</param>
+    /// <param name="place">The index of the request in the batch.</param>
+    /// <param name="isChecked">Whether the request was validated before, so that the operation need not be read.</param>
     internal static bool TryRead(ReadOnlyMemory<byte> payload, int start, int place, bool isChecked, out Request request)
     {
         var reader = new PayloadReader(payload, start);

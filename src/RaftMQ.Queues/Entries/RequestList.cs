@@ -3,27 +3,26 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// Puts requests of a client together, so that they go into one batch and are answered as one. In
-/// the batch they are requests like all others: each is applied whole or not at all.
+/// Groups requests of one client, so that they go into one batch and get one reply. In the batch they are ordinary requests: each
+/// request is atomic, but the list is not.
 /// </summary>
 public sealed class RequestList
 {
     private const int InitialBytes = 4 * 1024;
 
-    /// <summary>No limit counts the memory of an empty list.</summary>
+    /// <summary>Kept small, because no limit counts the buffers of an empty list.</summary>
     private const int LargestKeptBytes = 64 * 1024;
 
     private readonly PayloadWriter _requests = new(InitialBytes, LargestKeptBytes);
     private readonly PayloadWriter _next = new(largestKeptBytes: LargestKeptBytes);
 
-    /// <summary>How many requests it has, at most <see cref="BatchWriter.MaxRequests"/>.</summary>
+    /// <summary>The number of requests, at most <see cref="BatchWriter.MaxRequests"/>.</summary>
     public int Count { get; private set; }
 
     /// <summary>The bytes of all requests.</summary>
     public int Bytes => _requests.Count;
 
-    /// <summary>Adds a request. Nothing of the operation is kept.</summary>
-    /// <param name="operation">The operation.</param>
+    /// <summary>Adds a request. The list keeps no reference to the memory of the operation.</summary>
     /// <param name="epoch">See <see cref="Request.Epoch"/>.</param>
     /// <exception cref="ArgumentException">A field is outside its limits.</exception>
     public void Add<T>(in T operation, uint? epoch = null)
@@ -37,7 +36,7 @@ public sealed class RequestList
         Count++;
     }
 
-    /// <summary>The requests, each after its length. The list is empty afterwards.</summary>
+    /// <summary>Returns the requests, each with a length prefix, and empties the list.</summary>
     public byte[] Complete()
     {
         _next.Clear();
@@ -45,7 +44,7 @@ public sealed class RequestList
         return _requests.Complete();
     }
 
-    /// <summary>Some of the requests that <see cref="Complete"/> returned, in the same form.</summary>
+    /// <summary>A range of the requests that <see cref="Complete"/> returned, in the same encoding.</summary>
     public static ReadOnlySpan<byte> Slice(ReadOnlyMemory<byte> requests, int skip, int count)
     {
         var reader = new PayloadReader(requests);

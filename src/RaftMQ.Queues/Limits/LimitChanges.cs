@@ -3,7 +3,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Limits;
 
-/// <summary>New values for some limits. The others stay as they are.</summary>
+/// <summary>New values for some limits. The other limits stay as they are.</summary>
 public sealed class LimitChanges
 {
     private readonly NumberedValues _values;
@@ -17,11 +17,9 @@ public sealed class LimitChanges
     private LimitChanges(NumberedValues values) => _values = values;
 
     /// <summary>
-    /// The changes that lead from the default limits to these. The first entry of a cluster sets
-    /// its limits this way.
+    /// The changes that turn the default limits into these limits. The first entry of a cluster sets the limits this way.
     /// </summary>
-    /// <exception cref="ArgumentOutOfRangeException"><see cref="EngineLimits.RangeOf"/> does not
-    /// allow a value.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><see cref="EngineLimits.RangeOf"/> does not allow a value.</exception>
     public static LimitChanges To(EngineLimits limits)
     {
         var changes = new LimitChanges();
@@ -37,11 +35,8 @@ public sealed class LimitChanges
     }
 
     /// <summary>Changes one limit.</summary>
-    /// <param name="limit">Which.</param>
-    /// <param name="value">Its new value.</param>
-    /// <returns>These changes.</returns>
-    /// <exception cref="ArgumentOutOfRangeException"><see cref="EngineLimits.RangeOf"/> does not
-    /// allow the value.</exception>
+    /// <returns>This object.</returns>
+    /// <exception cref="ArgumentOutOfRangeException"><see cref="EngineLimits.RangeOf"/> does not allow the value.</exception>
     public LimitChanges Set(EngineLimit limit, long value)
     {
         _values.Set((byte)limit, value, EngineLimits.RangeOf(limit));

@@ -2,22 +2,22 @@ using System.Text.Json;
 
 namespace RaftMQ.Queues;
 
-/// <summary>What tenants share and limits count. The numbers are part of the log format.</summary>
+/// <summary>A resource that tenants share and that a limit applies to. The numbers are part of the log format.</summary>
 public enum Resource : byte
 {
     /// <summary>No resource.</summary>
     None = 0,
 
-    /// <summary>All queues, also exclusive ones.</summary>
+    /// <summary>All queues, including exclusive queues.</summary>
     Queues = 1,
 
-    /// <summary>Exchanges that clients have declared. The predefined ones do not count.</summary>
+    /// <summary>Exchanges that clients have declared. The predefined exchanges do not count.</summary>
     Exchanges = 2,
 
     /// <summary>Bindings to queues and to exchanges.</summary>
     Bindings = 3,
 
-    /// <summary>Consumers, also cancelled ones that still hold messages.</summary>
+    /// <summary>Consumers, including cancelled consumers that still hold messages.</summary>
     Consumers = 4,
 
     /// <summary>Messages in any state. A message counts once for each of its queues.</summary>
@@ -32,7 +32,7 @@ public enum Resource : byte
     /// <summary>The message ids that queues remember to find duplicates.</summary>
     DeduplicationIds = 8,
 
-    /// <summary>The remembered keys of requests.</summary>
+    /// <summary>The idempotency keys that the engine remembers.</summary>
     IdempotencyKeys = 9,
 
     /// <summary>AMQP connections. The engine stores their limits, and the nodes count them.</summary>
@@ -46,10 +46,9 @@ public enum Resource : byte
 }
 
 /// <summary>One row of the table of resources. Checks, errors, the overview and the APIs are derived from this table.</summary>
-/// <param name="Resource">The resource.</param>
-/// <param name="Unit">What a sentence calls several of it, as in "10 queues".</param>
-/// <param name="ClusterLimit">Its limit in the cluster; <see cref="EngineLimit.None"/> if the nodes count it.</param>
-/// <param name="IsSpace">Whether publishes need it, and consuming messages frees it.</param>
+/// <param name="Unit">The plural noun for messages to users, as in "10 queues".</param>
+/// <param name="ClusterLimit">The cluster-wide limit; <see cref="EngineLimit.None"/> if the nodes count the resource.</param>
+/// <param name="IsSpace">Whether publishes need the resource, and consuming messages frees it.</param>
 public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit ClusterLimit, bool IsSpace = false)
 {
     /// <summary>All rows, in the order of <see cref="Queues.Resource"/>.</summary>
@@ -78,10 +77,10 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
     /// <summary>The rows of the limits that a user may have.</summary>
     public static IReadOnlyList<ResourceRow> OfUser { get; } = [Of(Resource.Connections), Of(Resource.Channels)];
 
-    /// <summary>Its name in JSON, for example <c>queues</c>.</summary>
+    /// <summary>The name of the resource in JSON, for example <c>queues</c>.</summary>
     public string Name { get; } = JsonNamingPolicy.CamelCase.ConvertName(Resource.ToString());
 
-    /// <summary>The name of its limit in a virtual host or a user, for example <c>maxQueues</c>.</summary>
+    /// <summary>The name of the resource's limit for a virtual host or a user, for example <c>maxQueues</c>.</summary>
     public string LimitName { get; } = $"max{Resource}";
 
     /// <summary>The row of a resource other than <see cref="Resource.None"/>.</summary>

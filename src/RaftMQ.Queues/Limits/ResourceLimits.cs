@@ -3,7 +3,7 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The limits of a virtual host or of a user, or a change of them. In a change, null removes a limit. The object never changes.
+/// The limits of a virtual host or a user, or a change of these limits. In a change, null removes a limit. Immutable.
 /// </summary>
 public sealed class ResourceLimits : IEquatable<ResourceLimits>
 {
@@ -17,14 +17,14 @@ public sealed class ResourceLimits : IEquatable<ResourceLimits>
     /// <summary>The values that a limit may have. 0 allows nothing.</summary>
     public static ValueRange Range { get; } = new(0, EngineLimits.Highest, MayBeNull: true);
 
-    /// <summary>The resources that it names, in the order of their numbers.</summary>
+    /// <summary>The resources that have a value here, in the order of <see cref="Resource"/>.</summary>
     public IEnumerable<Resource> Resources => _values.Keys.Select(number => (Resource)number);
 
     /// <summary>The limit of a resource; null for none.</summary>
     public long? this[Resource resource] =>
         _values.Count > 0 && _values.TryGetValue((byte)resource, out long? value) ? value : null;
 
-    /// <summary>These values, and one more.</summary>
+    /// <summary>A copy with a new value for one resource.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is outside <see cref="Range"/>.</exception>
     public ResourceLimits With(Resource resource, long? value)
     {

@@ -9,13 +9,15 @@ public enum LimitScope : byte
     /// <summary>The limit that an operator has set for the virtual host.</summary>
     VirtualHost,
 
-    /// <summary>The limit of the cluster: nothing is left for anybody.</summary>
+    /// <summary>The limit of the cluster: nothing is left for any tenant.</summary>
     Cluster,
 
-    /// <summary>The virtual host has its share of the cluster's limit. The rest is kept for other virtual hosts.</summary>
+    /// <summary>
+    /// The virtual host has used up its share of the cluster's limit. The rest is reserved for other virtual hosts.
+    /// </summary>
     VirtualHostShare,
 
-    /// <summary>The user has its share of what the virtual host can get. The rest is kept for other users.</summary>
+    /// <summary>The user has used up its share of what the virtual host can get. The rest is reserved for other users.</summary>
     UserShare,
 }
 
@@ -24,9 +26,9 @@ public static class SharedLimit
 {
     private const int Tenth = 10;
 
-    /// <summary>The most that one tenant may use: what the others leave, less a tenth of that, rounded down.</summary>
+    /// <summary>The most that one tenant may use: what the other tenants leave free, minus a tenth (rounded down).</summary>
     /// <param name="limit">The limit of all tenants together.</param>
-    /// <param name="usedByOthers">What all other tenants use. It may be above a limit that was lowered.</param>
+    /// <param name="usedByOthers">What all other tenants use. The amount may exceed a limit that was lowered.</param>
     public static long ShareOf(long limit, long usedByOthers)
     {
         long left = Math.Max(limit - usedByOthers, 0);

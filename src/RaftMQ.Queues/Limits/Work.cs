@@ -1,8 +1,9 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What applying costs, in steps (docs/decisions/0030). A step takes about 50 ns when the data is not in the processor's cache.
-/// Every node counts the same steps for the same entry, so rules may depend on them. The values are part of the log format.
+/// The cost of applying entries, in steps (docs/decisions/0030). A step takes about 50 ns when the data is not in the processor's
+/// cache. Every node counts the same steps for the same entry, so rules may depend on the count. The values are part of the log
+/// format.
 /// </summary>
 public static class Work
 {
@@ -30,6 +31,6 @@ public static class Work
     /// <summary>Comparing a header, following a binding, or removing a word of a topic pattern.</summary>
     public const int Comparison = 2;
 
-    /// <summary>How many bytes of a header's name and value are compared in one further step.</summary>
+    /// <summary>Comparing a header costs one more step for this many bytes of its name and value.</summary>
     public const int BytesPerStep = 128;
 }

@@ -5,8 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Adds a token, and removes those that have expired.</summary>
-/// <param name="Token">The token.</param>
+/// <summary>Adds a token, and removes the expired tokens.</summary>
 public readonly record struct AddToken(Token Token) : IOperation<AddToken>
 {
     /// <inheritdoc/>

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Does what is due at the log time of its entry, and goes on with work that earlier requests left.
+/// Executes what is due at the log time of the entry, and continues work that earlier requests left unfinished.
 /// </summary>
 public readonly record struct AdvanceTime : IOperation<AdvanceTime>
 {

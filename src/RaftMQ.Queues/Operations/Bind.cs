@@ -7,11 +7,11 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Adds or removes a binding, which leads messages from an exchange to a queue or to another
-/// exchange. To add an equal one again, or to remove one that is not there, changes nothing.
+/// Adds or removes a binding, which routes messages from an exchange to a queue or to another exchange. The operation is
+/// idempotent: adding an existing binding or removing a missing binding changes nothing.
 /// </summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Exchange">The exchange.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Exchange">The source exchange.</param>
 /// <param name="Target">The queue or exchange that gets the messages.</param>
 /// <param name="RoutingKey">The routing key, or the pattern for a topic exchange.</param>
 public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation<Bind>
@@ -23,22 +23,18 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     public bool ToExchange { get; init; }
 
     /// <summary>
-    /// For a headers exchange: the headers that a message must have, and x-match, which says
-    /// whether all of them or any. At most 16 KiB.
+    /// For a headers exchange: the headers to match, and <c>x-match</c>, which says whether a message needs all of the headers or
+    /// any one. At most 16 KiB.
     /// </summary>
     public FieldTable Arguments { get; init; }
 
-    /// <summary>Whether the binding is removed instead.</summary>
+    /// <summary>Whether the binding is removed instead of added.</summary>
     public bool Removes { get; init; }
 
-    /// <summary>
-    /// The number of the session that asks, within the run of the batch; 0 for none.
-    /// </summary>
+    /// <summary>The id of the requesting session within the run of the batch; 0 for none.</summary>
     public uint Session { get; init; }
 
-    /// <summary>
-    /// The words of the routing key and the fields of the arguments. Each takes memory of its own.
-    /// </summary>
+    /// <summary>The number of words in the routing key plus the number of arguments. Each part takes extra memory.</summary>
     public int Parts => PartsOf(RoutingKey, Arguments);
 
     /// <inheritdoc/>

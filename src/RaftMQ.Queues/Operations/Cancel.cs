@@ -6,9 +6,9 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Ends a subscription. The consumer gets no further message.</summary>
-/// <param name="Consumer">The number of the consumer within the run of the batch.</param>
-/// <param name="ReturnHeld">Whether its messages return at once. Otherwise it keeps them until they
-/// are settled.</param>
+/// <param name="Consumer">The id of the consumer within the run of the batch.</param>
+/// <param name="ReturnHeld">Whether the consumer's messages return at once. Otherwise the consumer keeps them until they are
+/// settled.</param>
 public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperation<Cancel>
 {
     /// <inheritdoc/>

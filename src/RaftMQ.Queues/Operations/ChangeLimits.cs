@@ -7,9 +7,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Changes limits. They hold for the requests that follow; what is above a new limit stays.
+/// Changes limits of the cluster. The new limits apply to later requests; nothing that already exceeds them is removed.
 /// </summary>
-/// <param name="Changes">The new values.</param>
 public readonly record struct ChangeLimits(LimitChanges Changes) : IOperation<ChangeLimits>
 {
     /// <inheritdoc/>

@@ -7,13 +7,10 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Changes settings of a queue. Messages stay where they are, unless the queue is over a new limit
-/// and drops the oldest ones. A change that names no setting counts as a use of the queue.
+/// Changes settings of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest messages.
+/// An empty change counts as a use of the queue.
 /// </summary>
-/// <param name="Queue">Its name.</param>
-/// <param name="Changes">The new values.</param>
-/// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
-/// none.</param>
+/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation<ChangeQueue>
 {
     /// <inheritdoc/>

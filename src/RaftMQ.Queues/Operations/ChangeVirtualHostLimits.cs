@@ -5,8 +5,10 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Changes limits of a virtual host. They hold for later requests; what is above a new limit stays.</summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
+/// <summary>
+/// Changes limits of a virtual host. The new limits apply to later requests; nothing that already exceeds them is removed.
+/// </summary>
+/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Changes">The new values; null removes a limit. Other limits stay.</param>
 public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes)
     : IOperation<ChangeVirtualHostLimits>

@@ -6,12 +6,11 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Creates a virtual host with its predefined exchanges. If it exists, only its default queue type may change.
+/// Creates a virtual host with its predefined exchanges. If the virtual host exists, only its default queue type may change.
 /// </summary>
-/// <param name="Name">Its name.</param>
 public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<CreateVirtualHost>
 {
-    /// <summary>Classic or quorum sets <see cref="VirtualHostInfo.DefaultQueueType"/>. Native leaves it as it is.</summary>
+    /// <summary>Classic or quorum sets <see cref="VirtualHostInfo.DefaultQueueType"/>. Native keeps the current value.</summary>
     public QueueType DefaultQueueType { get; init; }
 
     /// <inheritdoc/>

@@ -5,12 +5,8 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>
-/// Creates an exchange. If it exists with equal settings, nothing changes.
-/// </summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Exchange">Its name.</param>
-/// <param name="Settings">Its settings.</param>
+/// <summary>Creates an exchange. If the exchange exists with equal settings, nothing changes.</summary>
+/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings)
     : IOperation<DeclareExchange>
 {

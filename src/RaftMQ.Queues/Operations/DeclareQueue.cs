@@ -6,12 +6,10 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Creates a queue. If it exists with an equivalent declaration, nothing changes, but the queue counts as used.
+/// Creates a queue. If the queue exists with an equivalent declaration, nothing changes, but the queue counts as used.
 /// </summary>
-/// <param name="Queue">Its name.</param>
-/// <param name="Declaration">Its type and arguments.</param>
-/// <param name="Owner">The number of the session that has it alone, within the run of the batch; 0
-/// for none.</param>
+/// <param name="Declaration">The type and arguments of the queue.</param>
+/// <param name="Owner">For an exclusive queue: the id of the owning session within the run of the batch. Otherwise 0.</param>
 public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0)
     : IOperation<DeclareQueue>
 {
@@ -24,10 +22,10 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     /// <summary>The settings without any policy.</summary>
     public QueueSettings Settings => Declaration.Settings;
 
-    /// <summary>Whether it is refused if the queue exists, whatever its settings.</summary>
+    /// <summary>Whether the request is refused if the queue exists, with any settings.</summary>
     public bool MustBeNew { get; init; }
 
-    /// <summary>Whether it is refused if the queue is missing. RabbitMQ checks arguments only for a new queue.</summary>
+    /// <summary>Whether the request is refused if the queue is missing. RabbitMQ checks arguments only for a new queue.</summary>
     public bool MustExist { get; init; }
 
     /// <inheritdoc/>

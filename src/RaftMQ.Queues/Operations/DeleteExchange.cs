@@ -6,11 +6,10 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes an exchange with all its bindings.</summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Exchange">Its name.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange) : IOperation<DeleteExchange>
 {
-    /// <summary>Whether it is refused if a binding leads from the exchange.</summary>
+    /// <summary>Whether the request is refused if the exchange is the source of a binding.</summary>
     public bool IfUnused { get; init; }
 
     /// <inheritdoc/>

@@ -5,9 +5,9 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Takes a virtual host away from a user.</summary>
+/// <summary>Revokes the access of a user to a virtual host.</summary>
 /// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The number of the virtual host.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>
 {
     /// <inheritdoc/>

@@ -6,11 +6,11 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a policy.</summary>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Policy">Its name.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Policy">The name of the policy.</param>
 public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation<DeletePolicy>
 {
-    /// <summary>Whether it is an operator policy.</summary>
+    /// <summary>Whether the name refers to an operator policy.</summary>
     public bool IsOperator { get; init; }
 
     /// <inheritdoc/>

@@ -6,15 +6,13 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a queue with all its messages, and ends its consumers.</summary>
-/// <param name="Queue">Its name.</param>
-/// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
-/// none.</param>
+/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : IOperation<DeleteQueue>
 {
-    /// <summary>Whether it is refused if the queue has subscribed consumers.</summary>
+    /// <summary>Whether the request is refused if the queue has subscribed consumers.</summary>
     public bool IfUnused { get; init; }
 
-    /// <summary>Whether it is refused if the queue has messages, in any state.</summary>
+    /// <summary>Whether the request is refused if the queue has messages, in any state.</summary>
     public bool IfEmpty { get; init; }
 
     /// <summary>Whether <see cref="IfEmpty"/> and the result leave out unacknowledged messages, as in AMQP.</summary>

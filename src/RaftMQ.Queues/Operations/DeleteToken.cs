@@ -6,7 +6,6 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Revokes a token.</summary>
-/// <param name="Id">Its id.</param>
 public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>
 {
     /// <inheritdoc/>

@@ -5,8 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Deletes a user with its permissions and tokens.</summary>
-/// <param name="Name">Its name.</param>
+/// <summary>Deletes a user, with the user's permissions and tokens.</summary>
 public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>
 {
     /// <inheritdoc/>

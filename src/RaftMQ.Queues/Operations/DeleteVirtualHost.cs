@@ -6,12 +6,12 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Deletes a virtual host with all that is in it. <see cref="AdvanceTime"/> goes on with what is too much for one request.
+/// Deletes a virtual host with all its contents. If that is too much work for one request, <see cref="AdvanceTime"/> continues
+/// the deletion.
 /// </summary>
-/// <param name="Name">Its name.</param>
 public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation<DeleteVirtualHost>
 {
-    /// <summary>Whether it is refused if the virtual host has a queue.</summary>
+    /// <summary>Whether the request is refused if the virtual host has a queue.</summary>
     public bool IfEmpty { get; init; }
 
     /// <inheritdoc/>

@@ -7,23 +7,25 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// The operation of a request. <see cref="Request.Encode"/> writes it, and <see cref="Request.ReadOperation"/> reads it. No
-/// member has a default, so the compiler finds a trait that a new operation has not stated (docs/decisions/0038).
+/// member has a default, so the compiler reports a trait that a new operation omits (docs/decisions/0038).
 /// </summary>
 public interface IOperation
 {
-    /// <summary>The number of the operation in the log.</summary>
+    /// <summary>The type code of the operation in the log.</summary>
     OperationKind Kind { get; }
 
     /// <summary>Whether the operation stores something for a long time. A node with a full disk refuses the operation.</summary>
     bool NeedsSpace { get; }
 
-    /// <summary>The virtual host whose share the request and its idempotency key count for; 0 by default.</summary>
+    /// <summary>The virtual host that is charged for the request and its idempotency key; 0 by default.</summary>
     uint ChargedVirtualHost { get; }
 
     /// <summary>The queue or routing key that <c>raftmq inspect</c> and reports of failed entries show; null for none.</summary>
     string? QueueText { get; }
 
-    /// <summary>What a user lacks for the operation, or null. The rules follow RabbitMQ's "Access Control".</summary>
+    /// <summary>
+    /// The permission that the user lacks for the operation, or null. The rules follow RabbitMQ's "Access Control".
+    /// </summary>
     string? MissingPermission(IRights rights);
 
     /// <summary>What the audit log records. Only called if <see cref="OperationTraits.IsAudited"/>.</summary>
@@ -46,10 +48,11 @@ internal interface IOperation<TSelf> : IOperation
     static abstract TSelf Read(ref PayloadReader reader);
 }
 
-/// <summary>What holds for all operations of one kind.</summary>
+/// <summary>The properties that all operations of one kind share.</summary>
 /// <param name="KeyedResult">The result that an idempotency key remembers; the kind of the operation must then be below 32. Null
-/// if the operation takes no key, because repeating it is harmless.</param>
-/// <param name="IsAudited">Whether a client changes more with the operation than single messages and consumers.</param>
+/// if the operation allows no key, because repeating the operation is harmless.</param>
+/// <param name="IsAudited">Whether the audit log records the operation: true if a client uses it to change more than single
+/// messages and consumers.</param>
 public readonly record struct OperationTraits(Placement Placement, ResultKind? KeyedResult, bool IsAudited)
 {
     /// <summary>Whether a request with the operation may have an idempotency key.</summary>
@@ -68,14 +71,16 @@ public enum Placement : byte
     /// <summary>Alone in an entry of run 0.</summary>
     Alone,
 
-    /// <summary>In both. The first entry of a cluster sets its limits, and no run exists then.</summary>
+    /// <summary>
+    /// In a batch of a run, or alone. The first entry of a cluster sets the limits, and no run exists at that time.
+    /// </summary>
     InRunOrAlone,
 }
 
 /// <summary>An operation as the audit log shows it.</summary>
-/// <param name="Target">What the operation is about. The text has no secret and no hash.</param>
-/// <param name="VirtualHost">The id of the virtual host of the target, if it is in one.</param>
-/// <param name="HasEffect">False if everything stayed as it was. Clients repeat their declarations at each start.</param>
+/// <param name="Target">The object of the operation. The text contains no secret and no hash.</param>
+/// <param name="VirtualHost">The id of the target's virtual host; null if the target belongs to no virtual host.</param>
+/// <param name="HasEffect">False if nothing changed, for example when a client repeats its declarations at each start.</param>
 public readonly record struct AuditedChange(string Target, uint? VirtualHost, bool HasEffect = true)
 {
     /// <summary>The name of the action; null for the name of the <see cref="OperationKind"/>.</summary>

@@ -6,12 +6,10 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Opens a run of a node and ends the one before, if <paramref name="Former"/> is still the last
-/// run of that node.
+/// Opens a run of a node and ends the previous run, if <paramref name="Former"/> is still the last run of that node.
 /// </summary>
-/// <param name="Node">The node.</param>
-/// <param name="Former">The number of its last run, or 0 if it never had one.</param>
-/// <param name="Nonce">What the process chose to recognise its run.</param>
+/// <param name="Former">The id of the node's last run, or 0 if the node never had a run.</param>
+/// <param name="Nonce">A value that the process chose, to recognise its own run.</param>
 public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOperation<OpenRun>
 {
     /// <inheritdoc cref="RunInfo.LostAfterMs"/>

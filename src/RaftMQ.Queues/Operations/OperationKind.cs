@@ -43,7 +43,7 @@ public enum OperationKind : byte
 #pragma warning restore CS1591
 }
 
-/// <summary>Leads from the kind in a log entry to the type of its operation. Only <see cref="ReadBoxed"/> boxes.</summary>
+/// <summary>Maps the kind in a log entry to the type of the operation. Only <see cref="ReadBoxed"/> boxes.</summary>
 internal abstract class OperationType(OperationTraits traits)
 {
     private static readonly OperationType?[] _byKind = [.. Enumerable.Range(0, byte.MaxValue + 1)
@@ -57,7 +57,7 @@ internal abstract class OperationType(OperationTraits traits)
     public static T Read<T>(ref PayloadReader reader)
         where T : struct, IOperation<T> => T.Read(ref reader);
 
-    /// <summary>Checks an operation without keeping it.</summary>
+    /// <summary>Validates an encoded operation, and discards the decoded value.</summary>
     public abstract void Check(ref PayloadReader reader);
 
     public abstract IOperation ReadBoxed(PayloadReader reader);

@@ -7,8 +7,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Stores a message in each queue that its exchange and routing key lead to. The default exchange
-/// has an empty name and leads to the queue whose name is the routing key.
+/// Stores a message in each queue that its exchange routes it to. The default exchange has an empty name and routes to the queue
+/// whose name is the routing key.
 /// </summary>
 /// <param name="Content">Exchange, routing key, properties and body.</param>
 public readonly record struct Publish(MessageContent Content) : IOperation<Publish>
@@ -22,40 +22,43 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     private const byte HasHeaderKeys = 64;
     private const byte HasDelayByExchange = 128;
 
-    /// <summary>The number of the virtual host.</summary>
+    /// <summary>The id of the virtual host.</summary>
     public uint VirtualHost { get; init; }
 
-    /// <summary>Higher ones are delivered first. A queue treats those above its own highest one as that.</summary>
+    /// <summary>Messages with a higher priority are delivered first. A queue caps the priority at its own maximum.</summary>
     public byte Priority { get; init; }
 
     /// <summary>
-    /// How long it may wait from when it can first be handed out, in milliseconds; null for no
-    /// limit of its own.
+    /// How long the message may wait after it first becomes deliverable, in milliseconds; null if the message has no limit of its
+    /// own.
     /// </summary>
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>How long it is held back, in milliseconds.</summary>
+    /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
 
     /// <summary>
-    /// Queues that deduplicate store only the first message with an id. Empty for none, at most 255
+    /// The deduplication id: a queue that deduplicates stores only the first message with this id. Empty for none, at most 255
     /// bytes.
     /// </summary>
     public ReadOnlyMemory<byte> Id { get; init; }
 
-    /// <summary>Whether the publish is refused if it leads to no queue.</summary>
+    /// <summary>Whether the publish is refused if it is routed to no queue.</summary>
     public bool MustRoute { get; init; }
 
     /// <summary>
-    /// Whether the other queues get the message if one is full, unless that one has <see cref="QueueSettings.AllOrNone"/>. The
-    /// result then names the <see cref="RequestResult.FullQueue"/>. Not in a transaction.
+    /// Whether the other queues get the message if one queue is full, unless the full queue has
+    /// <see cref="QueueSettings.AllOrNone"/>. The result then names the <see cref="RequestResult.FullQueue"/>. Not allowed in a
+    /// transaction.
     /// </summary>
     public bool MayBePartial { get; init; }
 
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
 
-    /// <summary>Whether <see cref="DelayMs"/> is the header <c>x-delay</c>, which only a delaying exchange obeys.</summary>
+    /// <summary>
+    /// Whether <see cref="DelayMs"/> comes from the header <c>x-delay</c>, which only a delayed exchange obeys.
+    /// </summary>
     public bool IsDelayByExchange { get; init; }
 
     /// <inheritdoc/>
@@ -70,7 +73,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     string? IOperation.QueueText => Encoding.UTF8.GetString(Content.RoutingKey.Span);
 
-    // The further routing keys may name any queue.
+    // The extra routing keys in CC and BCC may name any queue.
     string? IOperation.MissingPermission(IRights rights) =>
         rights.MissingToPublish(VirtualHost, new(Content.Exchange), HasMoreKeys ? default : new(Content.RoutingKey));
 

@@ -6,22 +6,16 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Removes messages that nobody holds: ready, delayed and isolated ones. One
-/// request removes a limited number; see <see cref="Purged.ContinueBelow"/>.
+/// Removes the ready, delayed and isolated messages of a queue. One request removes a limited number of messages; see
+/// <see cref="Purged.ContinueBelow"/>.
 /// </summary>
-/// <param name="Queue">Its name.</param>
-/// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
-/// none.</param>
+/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IOperation<PurgeQueue>
 {
-    /// <summary>
-    /// 0 for the first request. To continue, the queue's number from the first result.
-    /// </summary>
+    /// <summary>0 in the first request. To continue, pass the queue id from the first result.</summary>
     public uint QueueId { get; init; }
 
-    /// <summary>
-    /// Only messages with a lower sequence number are removed. 0 for all that are there now.
-    /// </summary>
+    /// <summary>Only messages with a lower sequence number are removed. 0 selects all current messages.</summary>
     public ulong Below { get; init; }
 
     /// <summary>Whether parked messages are removed, too.</summary>

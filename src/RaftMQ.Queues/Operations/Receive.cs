@@ -5,42 +5,31 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>
-/// Hands out messages to whoever asks: one isolated message, or the first ready ones.
-/// </summary>
-/// <param name="Queue">The queue.</param>
+/// <summary>Delivers messages on request: one isolated message, or the first ready messages.</summary>
 /// <param name="MaxMessages">The most messages, 1 to 1,000.</param>
-/// <param name="LeaseMs">How long they are held, in milliseconds. 0 means for as long as a request
-/// key is remembered, if they are removed then, and otherwise for ever, which needs a
-/// <see cref="Consumer"/>.</param>
+/// <param name="LeaseMs">How long the messages are held, in milliseconds. With <see cref="RemoveAtDeadline"/>, 0 means as long as
+/// an idempotency key is remembered. Otherwise 0 means forever, which needs a <see cref="Consumer"/>.</param>
 public readonly record struct Receive(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Receive>
 {
-    /// <summary>The most messages of one take.</summary>
+    /// <summary>The most messages of one receive.</summary>
     public const int HighestMaxMessages = 1_000;
 
-    /// <summary>
-    /// The most bytes of content; the first message may be larger. 0 for no limit.
-    /// </summary>
+    /// <summary>The most bytes of content; the first message may be larger. 0 for no limit.</summary>
     public long MaxBytes { get; init; }
 
-    /// <summary>
-    /// Whether the messages are removed, and not returned, at the deadline.
-    /// </summary>
+    /// <summary>Whether the messages are removed, and not returned, at the deadline.</summary>
     public bool RemoveAtDeadline { get; init; }
 
     /// <summary>
-    /// The number of a new consumer that holds the messages, within the run of the batch. It has no
-    /// credit, and lives as long as it holds something. 0 for none: then the take itself is the
-    /// holder.
+    /// The id, within the run of the batch, of a new consumer that holds the messages. This consumer gets no further deliveries,
+    /// and exists as long as it holds a message. With 0, the receive itself is the holder.
     /// </summary>
     public uint Consumer { get; init; }
 
-    /// <summary>
-    /// The number of the session that it belongs to, within the run of the batch; 0 for none.
-    /// </summary>
+    /// <summary>The id of the receiving session within the run of the batch; 0 for none.</summary>
     public uint Session { get; init; }
 
-    /// <summary>Whose share the consumer counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    /// <summary>The user who is charged for the consumer, as <see cref="Users.User.TagOf"/>; 0 for none.</summary>
     public ulong User { get; init; }
 
     /// <inheritdoc/>

@@ -6,33 +6,23 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Returns parked messages to their places and sets their failures to 0. Or it sends the dead
-/// letters that wait here back to the queues that gave them up. One request treats a limited
-/// number; see <see cref="Purged.ContinueBelow"/>.
+/// Returns parked messages to their positions and resets their failure counts. With <see cref="ToSource"/>, sends the dead
+/// letters in this queue back to their source queues instead. One request processes a limited number of messages; see
+/// <see cref="Purged.ContinueBelow"/>.
 /// </summary>
-/// <param name="Queue">Its name.</param>
-/// <param name="Session">The number of the session that asks, within the run of the batch; 0 for
-/// none.</param>
+/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : IOperation<RedriveQueue>
 {
-    /// <summary>
-    /// 0 for the first request. To continue, the queue's number from the first result.
-    /// </summary>
+    /// <summary>0 in the first request. To continue, pass the queue id from the first result.</summary>
     public uint QueueId { get; init; }
 
-    /// <summary>
-    /// Only messages with a lower sequence number are returned. 0 for all that are there now.
-    /// </summary>
+    /// <summary>Only messages with a lower sequence number are redriven. 0 selects all current messages.</summary>
     public ulong Below { get; init; }
 
-    /// <summary>
-    /// Whether ready dead letters go back, instead of parked messages to their places.
-    /// </summary>
+    /// <summary>True sends ready dead letters back to their source queues. False makes parked messages ready.</summary>
     public bool ToSource { get; init; }
 
-    /// <summary>
-    /// 0 for the first request. To continue, <see cref="Purged.ContinueFrom"/>.
-    /// </summary>
+    /// <summary>0 in the first request. To continue, pass <see cref="Purged.ContinueFrom"/>.</summary>
     public ulong From { get; init; }
 
     /// <inheritdoc/>
@@ -47,7 +37,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
 
     string? IOperation.QueueText => Queue.ToString();
 
-    // The sources of dead letters may be any queues.
+    // Any queue may be the source of a dead letter.
     string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue)
         ?? (ToSource ? rights.MissingToPublish(Queue.VirtualHost, default, default) : null);
 

@@ -7,13 +7,13 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Sends dead letters whose route depends on their headers. The state has no headers, so the leader reads them from its log and
-/// proposes them with this operation (docs/decisions/0034). It belongs to no run.
+/// proposes them with this operation (docs/decisions/0034). The operation belongs to no run.
 /// </summary>
-/// <param name="Letters">1 to 256, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. One that is not the next
-/// letter of its queue is left out, so repeating the operation is harmless.</param>
+/// <param name="Letters">1 to 256 dead letters, as <see cref="QueueEngine.DeadLettersWithoutHeaders"/> lists them. A dead letter
+/// that is not next in its queue is skipped, so the operation is idempotent.</param>
 public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation<RouteDeadLetters>
 {
-    /// <summary>The most letters of one operation.</summary>
+    /// <summary>The most dead letters of one operation.</summary>
     public const int MaxLetters = 256;
 
     /// <inheritdoc/>
@@ -59,7 +59,7 @@ public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> 
 }
 
 /// <summary>A dead letter that waits in its queue, with its headers.</summary>
-/// <param name="Queue">The number of the queue.</param>
-/// <param name="Position">Its position there.</param>
-/// <param name="Properties">Its <see cref="MessageContent.Properties"/>.</param>
+/// <param name="Queue">The id of the queue.</param>
+/// <param name="Position">The position of the dead letter in the queue.</param>
+/// <param name="Properties">The <see cref="MessageContent.Properties"/> of the dead letter.</param>
 public readonly record struct DeadLetterHeaders(uint Queue, ulong Position, ReadOnlyMemory<byte> Properties);

@@ -6,7 +6,6 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets what a user may do in a virtual host.</summary>
-/// <param name="Permission">The permission.</param>
 public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>
 {
     /// <inheritdoc/>

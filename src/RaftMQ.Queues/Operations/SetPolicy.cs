@@ -5,8 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Adds a policy, or replaces the one of the same name.</summary>
-/// <param name="Policy">The policy.</param>
+/// <summary>Adds a policy, or replaces the policy with the same name.</summary>
 public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
     /// <inheritdoc/>

@@ -6,10 +6,10 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Sets how many messages a consumer may hold. What it holds above that stays with it.
+/// Sets how many messages a consumer may hold. The consumer keeps the messages that it already holds above the new limit.
 /// </summary>
-/// <param name="Consumer">The number of the consumer within the run of the batch.</param>
-/// <param name="Messages">The new credit, 0 to 65,535.</param>
+/// <param name="Consumer">The id of the consumer within the run of the batch.</param>
+/// <param name="Messages">The new prefetch, 0 to 65,535.</param>
 public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperation<SetPrefetch>
 {
     /// <summary>What <see cref="Messages"/> limits.</summary>
@@ -47,18 +47,21 @@ public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperat
         };
 }
 
-/// <summary>What the credit of a consumer limits. The numbers are part of the log format.</summary>
+/// <summary>What the prefetch of a consumer limits. The numbers are part of the log format.</summary>
 public enum PrefetchMode : byte
 {
-    /// <summary>The messages that the consumer holds: a prefetch count.</summary>
+    /// <summary>Limits the messages that the consumer holds, like AMQP's prefetch count.</summary>
     Held = 0,
 
     /// <summary>
-    /// Its further deliveries, however many messages it holds. A quorum queue takes this as <see cref="Held"/>, because
-    /// RabbitMQ limits its consumers in any case.
+    /// Limits the further deliveries, however many messages the consumer holds. A quorum queue treats this mode as
+    /// <see cref="Held"/>, because RabbitMQ always limits the consumers of a quorum queue.
     /// </summary>
     Metered = 1,
 
-    /// <summary>Adds to a metered credit, up to <see cref="Subscribe.MaxPrefetch"/>. Another credit stays as it is.</summary>
+    /// <summary>
+    /// Adds to a <see cref="Metered"/> prefetch, up to <see cref="Subscribe.MaxPrefetch"/>. A prefetch of another mode does not
+    /// change.
+    /// </summary>
     More = 2,
 }

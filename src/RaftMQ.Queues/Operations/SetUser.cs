@@ -5,27 +5,26 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Creates a user, or changes one.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Condition">When it is done.</param>
+/// <summary>Creates or changes a user.</summary>
+/// <param name="Condition">The precondition of the change.</param>
 public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation<SetUser>
 {
-    /// <summary>Its role; null to keep it.</summary>
+    /// <summary>The new role; null keeps the current role.</summary>
     public UserRole? Role { get; init; }
 
-    /// <summary>The hash of its password; empty for none, null to keep it.</summary>
+    /// <summary>The hash of the new password; empty for no password, null to keep the current password.</summary>
     public string? PasswordHash { get; init; }
 
-    /// <summary>See <see cref="User.Tags"/>; null to keep them.</summary>
+    /// <summary>See <see cref="User.Tags"/>; null keeps the current tags.</summary>
     public string? Tags { get; init; }
 
-    /// <summary>Changes of its limits; a value of null removes a limit. Other limits stay.</summary>
+    /// <summary>Changes of the user's limits; a value of null removes a limit. Other limits stay.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetUser;
 
-    /// <summary>Without the hash, so that it gets into no log.</summary>
+    /// <summary>Omits the password hash, so that the hash is never logged.</summary>
     public override string ToString() => $"SetUser {Name}";
 
     static OperationTraits IOperation<SetUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

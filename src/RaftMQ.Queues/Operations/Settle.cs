@@ -6,17 +6,17 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Ends or extends the holds of messages. Each receipt has its own result.</summary>
-/// <param name="Queue">The number of the queue, as deliveries name it. So a late receipt never fits
-/// a new queue of the same name.</param>
+/// <param name="Queue">The id of the queue, as in the delivery. So a late receipt never matches a new queue with the same
+/// name.</param>
 /// <param name="Outcome">What happens to the messages.</param>
-/// <param name="Receipts">Which messages, 1 to 10,000.</param>
+/// <param name="Receipts">1 to 10,000 receipts.</param>
 public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptList Receipts) : IOperation<Settle>
 {
     /// <summary>
-    /// In milliseconds. For <see cref="SettleOutcome.Extend"/> the new lease, from now on. For
-    /// <see cref="SettleOutcome.Release"/> and <see cref="SettleOutcome.Fail"/> the delay until the
-    /// messages can be handed out again; null for none after a release, and for the delay of the
-    /// queue's settings after a failure. Otherwise null.
+    /// A duration in milliseconds. For <see cref="SettleOutcome.Extend"/>: the new lease, counted from now. For
+    /// <see cref="SettleOutcome.Release"/> and <see cref="SettleOutcome.Fail"/>: the delay until the messages can be delivered
+    /// again. Here null means no delay after a release, and the queue's retry delay after a failure. For all other outcomes the
+    /// value must be null.
     /// </summary>
     public long? DelayMs { get; init; }
 

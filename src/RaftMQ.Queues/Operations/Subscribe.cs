@@ -5,30 +5,27 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>
-/// Adds a consumer, which gets messages as long as it holds fewer than its credit.
-/// </summary>
-/// <param name="Queue">The queue.</param>
-/// <param name="Consumer">The number of the consumer within the run of the batch, from 1. A number
-/// is used once.</param>
-/// <param name="Session">The number of the session that it belongs to, within the run of the batch;
-/// 0 for none.</param>
-/// <param name="Prefetch">The most messages that it holds at a time, 0 to 65,535.</param>
+/// <summary>Adds a consumer, which gets deliveries as long as it holds fewer messages than its prefetch.</summary>
+/// <param name="Consumer">The id of the consumer within the run of the batch, from 1. An id is used only once.</param>
+/// <param name="Session">The id of the consumer's session within the run of the batch; 0 for none.</param>
+/// <param name="Prefetch">The most messages that the consumer holds at a time, 0 to 65,535.</param>
 public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Prefetch) : IOperation<Subscribe>
 {
-    /// <summary>The highest credit.</summary>
+    /// <summary>The highest prefetch.</summary>
     public const int MaxPrefetch = ushort.MaxValue;
 
-    /// <summary>What <see cref="Prefetch"/> limits: <see cref="PrefetchMode.Held"/> or <see cref="PrefetchMode.Metered"/>.</summary>
+    /// <summary>
+    /// What <see cref="Prefetch"/> limits: <see cref="PrefetchMode.Held"/> or <see cref="PrefetchMode.Metered"/>.
+    /// </summary>
     public PrefetchMode Mode { get; init; }
 
     /// <summary>Consumers with a higher priority are served first.</summary>
     public long Priority { get; init; }
 
-    /// <summary>Whether it is refused beside others, and others are refused beside it. A quorum queue ignores it.</summary>
+    /// <summary>Whether the consumer must be the only consumer of the queue. A quorum queue ignores this flag.</summary>
     public bool Exclusive { get; init; }
 
-    /// <summary>Whose share the consumer counts for: <see cref="Users.User.TagOf"/>, or 0 for nobody's.</summary>
+    /// <summary>The user who is charged for the consumer, as <see cref="Users.User.TagOf"/>; 0 for none.</summary>
     public ulong User { get; init; }
 
     /// <inheritdoc/>

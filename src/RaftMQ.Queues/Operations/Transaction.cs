@@ -5,31 +5,26 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>
-/// Settles messages and publishes others, all or none. So a worker can replace its input by its
-/// output exactly once.
-/// </summary>
-/// <param name="Settles">What is settled. One receipt that is not valid refuses all.</param>
-/// <param name="Publishes">What is published.</param>
+/// <summary>Settles and publishes messages atomically. So a worker can replace its input by its output exactly once.</summary>
+/// <param name="Settles">If one receipt is not valid, the whole transaction is refused.</param>
 public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes)
     : IOperation<Transaction>
 {
-    /// <summary>The most settles, and the most publishes over HTTP.</summary>
+    /// <summary>The most settles of a transaction. Over HTTP, also the most publishes.</summary>
     public const int MaxOperations = 1_000;
 
-    /// <summary>The most publishes.</summary>
+    /// <summary>The most publishes of a transaction.</summary>
     public const int MaxPublishes = 10_000;
 
     /// <summary>The most receipts of all settles together.</summary>
     public const int MaxReceipts = ReceiptList.MaxReceipts;
 
     /// <summary>
-    /// The most messages that all publishes together route to queues. A message counts once for
-    /// each of its queues.
+    /// The most messages that all publishes together route to queues. A message counts once for each of its queues.
     /// </summary>
     public const int MaxRoutedMessages = 100_000;
 
-    /// <summary>Whether a settle for a queue that was deleted is left out. Otherwise it refuses the transaction.</summary>
+    /// <summary>Whether a settle for a deleted queue is skipped. Otherwise the whole transaction is refused.</summary>
     public bool SkipsDeletedQueues { get; init; }
 
     /// <inheritdoc/>

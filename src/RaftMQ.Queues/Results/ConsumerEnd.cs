@@ -1,8 +1,6 @@
 namespace RaftMQ.Queues.Results;
 
-/// <summary>
-/// A consumer that ended because its queue was deleted. Its node tells the client.
-/// </summary>
+/// <summary>A consumer that ended because its queue was deleted. The consumer's node notifies the client.</summary>
 /// <param name="Consumer">The id of the consumer.</param>
-/// <param name="Queue">The number of the queue.</param>
+/// <param name="Queue">The id of the queue.</param>
 public readonly record struct ConsumerEnd(ulong Consumer, uint Queue);

@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Queues.Results;
 
 /// <summary>
-/// What applying one entry led to. The caller keeps one and passes it to each call, so that results
-/// need no new memory. The lists are valid until the next call.
+/// The results of applying one entry. The caller reuses one instance for all calls, to avoid allocations. The lists are valid
+/// until the next call.
 /// </summary>
 public sealed class EngineResults
 {
     private readonly List<RequestResult> _requests = [];
 
-    /// <summary>For each request, the work of the entry up to its end.</summary>
+    /// <summary>For each request, the cumulative work of the entry up to the end of that request.</summary>
     private readonly List<long> _workUpTo = [];
     private readonly List<Delivery> _deliveries = [];
     private readonly List<SettleResult> _settled = [];
@@ -19,15 +19,14 @@ public sealed class EngineResults
     private readonly List<ConsumerEnd> _endedConsumers = [];
     private readonly List<uint> _readyQueues = [];
 
-    /// <summary>The run that sent the batch, also if it was skipped; 0 for none.</summary>
+    /// <summary>The run that sent the batch, even if the batch was skipped; 0 for none.</summary>
     public uint Run { get; internal set; }
 
-    /// <summary>The number of the batch in its run; 0 for none.</summary>
+    /// <summary>The sequence number of the batch in its run; 0 for none.</summary>
     public ulong Batch { get; internal set; }
 
     /// <summary>
-    /// Whether the batch was skipped: its run has ended, or its number is not the next one. Then
-    /// all lists are empty.
+    /// Whether the batch was skipped, because its run has ended or its number is out of sequence. Then all lists are empty.
     /// </summary>
     public bool IsSkipped { get; internal set; }
 
@@ -40,45 +39,42 @@ public sealed class EngineResults
     /// <summary>The steps of <see cref="Queues.Work"/> of all executed requests.</summary>
     public long Work { get; private set; }
 
-    /// <summary>One result for each request, in their order. If applying throws, those of the requests before.</summary>
+    /// <summary>
+    /// One result for each request, in order. If applying throws, the list has the results of the earlier requests.
+    /// </summary>
     public IReadOnlyList<RequestResult> Requests => _requests;
 
-    /// <summary>The messages that were handed out, in the order in which they were.</summary>
+    /// <summary>The deliveries, in the order in which they were made.</summary>
     public IReadOnlyList<Delivery> Deliveries => _deliveries;
 
-    /// <summary>
-    /// One result for each receipt of each <see cref="Operations.Settle"/>, in their order.
-    /// </summary>
+    /// <summary>One result for each receipt of each <see cref="Operations.Settle"/>, in their order.</summary>
     public IReadOnlyList<SettleResult> Settled => _settled;
 
-    /// <summary>
-    /// One result for each publish of each <see cref="Operations.Transaction"/>, in their order.
-    /// </summary>
+    /// <summary>One result for each publish of each <see cref="Operations.Transaction"/>, in their order.</summary>
     public IReadOnlyList<RequestResult> Published => _published;
 
-    /// <summary>Replies that go to clients at once.</summary>
+    /// <summary>Direct replies, which go to clients without being stored.</summary>
     public IReadOnlyList<DirectReply> Replies => _replies;
 
     /// <summary>Consumers whose queue was deleted.</summary>
     public IReadOnlyList<ConsumerEnd> EndedConsumers => _endedConsumers;
 
-    /// <summary>
-    /// The numbers of queues that have changed and have messages for takes. A queue may be there
-    /// several times.
-    /// </summary>
+    /// <summary>The ids of the queues that have changed and have messages to receive. An id may occur several times.</summary>
     public IReadOnlyList<uint> ReadyQueues => _readyQueues;
 
-    /// <summary>What became of each attempt to send a dead letter. The reference model follows those that waited.</summary>
+    /// <summary>
+    /// The outcome of each attempt to send a dead letter. The reference model reads here which dead letters had to wait.
+    /// </summary>
     internal List<DeadLetterOutcome> DeadLetters { get; } = [];
 
-    /// <summary>Some of <see cref="Requests"/>, without a copy.</summary>
+    /// <summary>A range of <see cref="Requests"/>, without a copy.</summary>
     public ReadOnlySpan<RequestResult> RepliesAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
 
-    /// <summary>The steps of <see cref="Queues.Work"/> of some executed requests.</summary>
+    /// <summary>The steps of <see cref="Queues.Work"/> of a range of executed requests.</summary>
     public long WorkOf(int first, int count) =>
         count == 0 ? 0 : _workUpTo[first + count - 1] - (first == 0 ? 0 : _workUpTo[first - 1]);
 
-    /// <summary>Begins the results of the next batch.</summary>
+    /// <summary>Resets the results for the next batch.</summary>
     internal void Clear()
     {
         (Run, Batch, IsSkipped, IsCut, Work) = (0, 0, false, false, 0);
@@ -112,29 +108,35 @@ public sealed class EngineResults
     internal void AddReady(uint queue) => _readyQueues.Add(queue);
 }
 
-/// <summary>What became of an attempt to send a dead letter.</summary>
+/// <summary>The outcome of an attempt to send a dead letter.</summary>
 internal enum DeadLetterOutcome : byte
 {
     Sent,
 
-    /// <summary>It has no route, would go round, or its targets are full. The <see cref="DeadLetterStrategy"/> decides.</summary>
+    /// <summary>
+    /// The dead letter has no route, would loop, or its targets are full. The <see cref="DeadLetterStrategy"/> decides what
+    /// follows.
+    /// </summary>
     Refused,
 
-    /// <summary>The queue that it was kept for is gone, and the other targets have it. It is dropped.</summary>
+    /// <summary>
+    /// The full queue that the dead letter waited for was deleted, and the other targets have their copies. The dead letter is
+    /// dropped.
+    /// </summary>
     TargetGone,
 
-    /// <summary>Routing it takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. It is parked.</summary>
+    /// <summary>Routing takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. The dead letter is parked.</summary>
     TooMuchWork,
 
-    /// <summary>It has more than <see cref="Origin.MaxDeaths"/> different deaths. It is parked.</summary>
+    /// <summary>The dead letter has more than <see cref="Origin.MaxDeaths"/> different deaths, and is parked.</summary>
     TooManyDeaths,
 
-    /// <summary>Its route depends on its headers. It waits for <see cref="Operations.RouteDeadLetters"/>.</summary>
+    /// <summary>The route depends on the headers. The dead letter waits for <see cref="Operations.RouteDeadLetters"/>.</summary>
     NeedsHeaders,
 
-    /// <summary>Its virtual host or the cluster is at a limit of messages or memory. It waits.</summary>
+    /// <summary>The virtual host or the cluster is at a limit of messages or memory. The dead letter waits.</summary>
     NoSpace,
 
-    /// <summary>The request has spent its work for dead letters. It waits.</summary>
+    /// <summary>The request has used up its work budget for dead letters. The dead letter waits.</summary>
     NoWorkLeft,
 }

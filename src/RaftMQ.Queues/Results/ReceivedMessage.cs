@@ -3,9 +3,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Results;
 
-/// <summary>A message that a take got.</summary>
-/// <param name="Delivery">Which message, and how it was handed out.</param>
-/// <param name="Content">What was published.</param>
+/// <summary>A message that a receive returned, with its content.</summary>
 public readonly record struct ReceivedMessage(Delivery Delivery, MessageContent Content)
 {
     /// <summary>The receipt, which settles the message.</summary>

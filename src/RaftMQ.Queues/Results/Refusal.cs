@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.Results;
 /// <summary>Why a request was refused. A refused request changes nothing.</summary>
 public enum Refusal : byte
 {
-    /// <summary>It was executed.</summary>
+    /// <summary>The request was executed.</summary>
     None = 0,
 
     /// <summary>The name of the queue is not valid; see <see cref="QueueName.IsValid"/>.</summary>
@@ -18,7 +18,7 @@ public enum Refusal : byte
     /// <summary>There is no such queue.</summary>
     NoSuchQueue,
 
-    /// <summary>There is such a queue, and the request wanted a new one.</summary>
+    /// <summary>The queue exists, but the request required a new queue.</summary>
     QueueExists,
 
     /// <summary>The run has no such consumer.</summary>
@@ -28,9 +28,8 @@ public enum Refusal : byte
     Locked,
 
     /// <summary>
-    /// The queue or exchange exists with other settings. For a queue
-    /// <see cref="RequestResult.Setting"/> names the first one, and
-    /// <see cref="RequestResult.Limit"/> is its value.
+    /// The queue or exchange exists with other settings. For a queue, <see cref="RequestResult.Setting"/> names the first setting
+    /// that differs, and <see cref="RequestResult.Limit"/> is its value.
     /// </summary>
     SettingsDiffer,
 
@@ -40,60 +39,54 @@ public enum Refusal : byte
     /// </summary>
     LimitReached,
 
-    /// <summary>The run has a consumer with this number.</summary>
+    /// <summary>The run already has a consumer with this id.</summary>
     ConsumerExists,
 
     /// <summary>
-    /// The queue has an exclusive consumer, or the request wants to be the only one beside others.
+    /// The queue has an exclusive consumer, or an exclusive consumer was requested while the queue has other consumers.
     /// </summary>
     ExclusiveConsumer,
 
-    /// <summary>
-    /// Only subscribed consumers get messages from a queue with a single active consumer.
-    /// </summary>
+    /// <summary>Only subscribed consumers get messages from a queue with a single active consumer.</summary>
     SingleActiveConsumer,
 
-    /// <summary>The queue has consumers, and the request wanted it unused.</summary>
+    /// <summary>The queue has consumers or the exchange has bindings, but the request required it to be unused.</summary>
     InUse,
 
-    /// <summary>The queue has messages, and the request wanted it empty.</summary>
+    /// <summary>The queue has messages or the virtual host has queues, but the request required it to be empty.</summary>
     NotEmpty,
 
     /// <summary>
-    /// The message is too large. <see cref="RequestResult.Limit"/> is the limit in bytes.
-    /// <see cref="RequestResult.Setting"/> is <see cref="QueueSetting.MaxBytes"/> if it is that of
-    /// the queue.
+    /// The message is too large. <see cref="RequestResult.Limit"/> is the limit in bytes. If the limit belongs to the queue,
+    /// <see cref="RequestResult.Setting"/> is <see cref="QueueSetting.MaxBytes"/>.
     /// </summary>
     MessageTooLarge,
 
     /// <summary>
-    /// The queue is full and refuses messages. <see cref="RequestResult.Setting"/> is
-    /// <see cref="QueueSetting.MaxMessages"/> or <see cref="QueueSetting.MaxBytes"/>,
-    /// <see cref="RequestResult.Limit"/> its value.
+    /// The queue is full and refuses messages. <see cref="RequestResult.Setting"/> is <see cref="QueueSetting.MaxMessages"/> or
+    /// <see cref="QueueSetting.MaxBytes"/>, and <see cref="RequestResult.Limit"/> is the value of that setting.
     /// </summary>
     QueueFull,
 
-    /// <summary>The message leads to no queue, and had to.</summary>
+    /// <summary>The message is routed to no queue, but the publish required a route.</summary>
     NoRoute,
 
-    /// <summary>The key was used for another request.</summary>
+    /// <summary>The idempotency key was used for another request.</summary>
     KeyReused,
 
     /// <summary>The node has a later run than the request expected.</summary>
     NotLastRun,
 
     /// <summary>
-    /// The name belongs to a predefined exchange or virtual host. It cannot be created or deleted,
-    /// and the default exchange has no bindings.
+    /// The name belongs to a predefined exchange or virtual host, which cannot be created or deleted. Also used for a binding of
+    /// the default exchange.
     /// </summary>
     Reserved,
 
     /// <summary>Only other exchanges may send messages to this exchange.</summary>
     InternalExchange,
 
-    /// <summary>
-    /// There are too many virtual hosts. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
+    /// <summary>There are too many virtual hosts. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyVirtualHosts,
 
     /// <summary>There is no such policy.</summary>
@@ -102,20 +95,15 @@ public enum Refusal : byte
     /// <summary>A receipt of a transaction is no longer valid.</summary>
     StaleReceipt,
 
-    /// <summary>
-    /// A transaction settles too many messages. <see cref="RequestResult.Limit"/> is the limit.
-    /// </summary>
+    /// <summary>A transaction settles too many messages. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyReceipts,
 
-    /// <summary>
-    /// A transaction routes too many messages to queues. <see cref="RequestResult.Limit"/> is the
-    /// limit.
-    /// </summary>
+    /// <summary>A transaction routes too many messages to queues. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyRoutedMessages,
 
     /// <summary>
-    /// The request takes more steps than <see cref="EngineLimits.MaxWorkPerRequest"/>, which is
-    /// <see cref="RequestResult.Limit"/>.
+    /// The request takes more steps than <see cref="EngineLimits.MaxWorkPerRequest"/>. <see cref="RequestResult.Limit"/> is the
+    /// limit.
     /// </summary>
     TooMuchWork,
 
@@ -128,15 +116,12 @@ public enum Refusal : byte
     /// <summary>There is no such token.</summary>
     NoSuchToken,
 
-    /// <summary>
-    /// There are too many users, permissions or tokens. <see cref="RequestResult.Limit"/> is the
-    /// limit.
-    /// </summary>
+    /// <summary>There are too many users, permissions or tokens. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyAccounts,
 
-    /// <summary>The name is that of a virtual host that is being deleted.</summary>
+    /// <summary>The virtual host with this name is being deleted.</summary>
     VirtualHostBeingDeleted,
 
-    /// <summary>An earlier publish may have found no space; see <see cref="Entries.Request.Epoch"/>.</summary>
+    /// <summary>An earlier publish may have been refused for lack of space; see <see cref="Entries.Request.Epoch"/>.</summary>
     StaleEpoch,
 }

@@ -3,8 +3,9 @@ using System.Text;
 namespace RaftMQ.Queues.Results;
 
 /// <summary>
-/// The result of one request: a refusal, or one typed value. <see cref="Kind"/> says which value, and reading another one throws.
-/// A result without a value, such as a refusal, reads as the default of every value: nothing was declared, published or received.
+/// The result of one request: a refusal, or one typed value. <see cref="Kind"/> says which value, and reading another value
+/// throws. A result without a value, such as a refusal, reads as the default of every value: nothing was declared, published or
+/// received.
 /// </summary>
 /// <remarks>The values share their fields, so a result is small and needs no allocation.</remarks>
 public readonly record struct RequestResult
@@ -24,21 +25,24 @@ public readonly record struct RequestResult
     public Refusal Refusal { get; init; }
 
     /// <summary>
-    /// Whether the request changed nothing because it had been executed before: its key is remembered, or all queues of a publish
-    /// know the message id. The value is that of the first execution, as far as it is remembered.
+    /// Whether the request changed nothing because it had been executed before: its idempotency key is remembered, or all queues
+    /// of a publish know the message id. The value comes from the first execution, as far as the engine remembers it.
     /// </summary>
     public bool IsDuplicate { get; init; }
 
-    /// <summary>The queue setting that caused the refusal, if one did.</summary>
+    /// <summary>The queue setting that caused the refusal, if any.</summary>
     public QueueSetting Setting { get; init; }
 
     /// <summary>With <see cref="Refusal.LimitReached"/>: the exhausted resource.</summary>
     public Resource Resource { get; init; }
 
-    /// <summary>With <see cref="Refusal.LimitReached"/>: whose limit was reached. A share has the limit of the cluster.</summary>
+    /// <summary>
+    /// With <see cref="Refusal.LimitReached"/>: whose limit was reached. For a share, <see cref="Limit"/> is the limit of the
+    /// cluster.
+    /// </summary>
     public LimitScope Scope { get; init; }
 
-    /// <summary>Whether the request was refused for a shared limit under which consumers can free space.</summary>
+    /// <summary>Whether the request was refused at a shared limit where consuming messages frees space.</summary>
     public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
 
     /// <summary>
@@ -53,7 +57,7 @@ public readonly record struct RequestResult
     /// <summary>If too many keys or ids are remembered: when to retry, in milliseconds from now.</summary>
     public long RetryAfterMs { get; init; }
 
-    /// <summary>If a publish with an epoch lacks space or is stale: the epoch for the next attempt.</summary>
+    /// <summary>If a publish with an epoch is refused for lack of space or a stale epoch: the epoch for the retry.</summary>
     public uint NextEpoch { get; init; }
 
     /// <summary>If a transaction is refused: the index of the operation that caused it. The settles come first.</summary>
@@ -145,7 +149,7 @@ public readonly record struct RequestResult
         init => (Kind, _id, _count, _start, _rest) = (ResultKind.RunOpened, value.Id, 0, 0, 0);
     }
 
-    /// <summary>The two numbers that <see cref="State.KeyResult"/> stores of most values.</summary>
+    /// <summary>The two numbers that <see cref="State.KeyResult"/> stores for most kinds of result.</summary>
     internal (uint Id, int Count) IdAndCount => (_id, _count);
 
     /// <summary>The result without its index into the lists of <see cref="EngineResults"/>, for comparisons.</summary>
@@ -161,7 +165,7 @@ public readonly record struct RequestResult
         ? Kind == kind
         : throw new InvalidOperationException($"this result holds {Kind}, not {kind}");
 
-    /// <summary>The generated method would read every value, and throw.</summary>
+    /// <summary>Replaces the generated method, which would read every value and therefore throw.</summary>
     private bool PrintMembers(StringBuilder text)
     {
         text.Append($"{Kind} ({_id}, {_count}, {_start}, {_rest}), Refusal = {Refusal}, IsDuplicate = {IsDuplicate}, ")

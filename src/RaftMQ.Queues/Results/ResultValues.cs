@@ -50,7 +50,7 @@ public enum ResultKind : byte
 public readonly record struct Published(MessageId Id, int QueueCount);
 
 /// <summary>Identifies a published message in the cluster, whatever queues it is in.</summary>
-/// <param name="Entry">The log index of its entry.</param>
+/// <param name="Entry">The log index of the entry with the publish.</param>
 /// <param name="Offset">Where the message begins in that entry, in bytes.</param>
 public readonly record struct MessageId(ulong Entry, uint Offset);
 
@@ -98,8 +98,9 @@ public readonly record struct Changed(uint Id, bool HasEffect);
 /// <param name="QueueId">0 if the request continued the work on a queue that has been deleted since.</param>
 /// <param name="Messages">How many messages this request removed or redrove.</param>
 /// <param name="ContinueBelow">0 if the work is complete. Otherwise send the operation again, with this value as its Below and
-/// <paramref name="QueueId"/> as its Number.</param>
-/// <param name="ContinueFrom">For a redrive that continues: its From, the position of the next message.</param>
+/// <paramref name="QueueId"/> as its QueueId.</param>
+/// <param name="ContinueFrom">For an incomplete redrive: the position of the next message. Pass it as From in the next
+/// request.</param>
 public readonly record struct Purged(uint QueueId, int Messages, ulong ContinueBelow = 0, ulong ContinueFrom = 0)
 {
     /// <summary>Whether no further request is needed.</summary>
@@ -111,7 +112,7 @@ public readonly record struct Purged(uint QueueId, int Messages, ulong ContinueB
 public readonly record struct QueueDeleted(uint Id, int Messages);
 
 /// <summary>The result of a <see cref="DeleteExchange"/>.</summary>
-/// <param name="Bindings">How many bindings led from the exchange or to it.</param>
+/// <param name="Bindings">How many bindings had the exchange as their source or target.</param>
 public readonly record struct ExchangeDeleted(int Bindings);
 
 /// <summary>The result of a <see cref="DeleteVirtualHost"/>.</summary>

@@ -4,7 +4,9 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues;
 
-/// <summary>The one function that gives a queue the settings which all rules read (docs/decisions/0035).</summary>
+/// <summary>
+/// Derives the effective settings of a queue, which all rules read, from its declaration and policies (docs/decisions/0035).
+/// </summary>
 public static class EffectiveSettings
 {
     private static readonly QueueSettings Classic = DefaultsOf(QueueType.Classic, defaults => defaults.Classic);
@@ -34,7 +36,7 @@ public static class EffectiveSettings
         return FieldTable.Join(fields.Values);
     }
 
-    /// <summary>As <see cref="Of"/>, without the settings that the declaration has cached.</summary>
+    /// <summary>Like <see cref="Of"/>, but bypasses the settings that the declaration has cached.</summary>
     internal static QueueSettings Merge(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy)
     {
         (QueueType type, SettingChanges own) = (queue.Type, queue.Own);
@@ -54,7 +56,7 @@ public static class EffectiveSettings
             target = target with { RoutingKey = routingKey };
         }
 
-        // If nobody names a mode, the one who sets the limit gets the default that it knows: /v1 refuses, RabbitMQ drops.
+        // Without an explicit overflow mode, the API that set the limit gives the default: /v1 refuses, RabbitMQ drops.
         bool refusesByDefault = HasLimit(queue.Changes)
             || (policy?.Kind == PolicyKind.Native && HasLimit(policy.Settings.Where(setting => !own.Names(setting))))
             || (type == QueueType.Native && !HasLimit(policy?.Settings) && !HasLimit(operatorPolicy?.Settings));
@@ -80,7 +82,7 @@ public static class EffectiveSettings
         && ((settings.TryGet(QueueSetting.MaxMessages, out long? messages) && messages is not null)
             || (settings.TryGet(QueueSetting.MaxBytes, out long? bytes) && bytes is not null));
 
-    /// <returns>False if nobody sets the value.</returns>
+    /// <returns>False if neither the queue nor a policy sets the value.</returns>
     private static bool TryMerge(
         SettingRow row, QueueType type, SettingChanges own, Policy? policy, Policy? operatorPolicy, out long? value)
     {

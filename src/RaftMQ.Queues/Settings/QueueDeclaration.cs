@@ -6,8 +6,8 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What clients have said about a queue: its type, the arguments as they were written, and the settings that were set through
-/// <c>/v1</c>. A queue stores this, and <see cref="EffectiveSettings"/> derives all else. Immutable.
+/// What clients have declared for a queue: its type, the arguments as they were written, and the settings that were set through
+/// <c>/v1</c>. A queue stores only this declaration, and <see cref="EffectiveSettings"/> derives everything else. Immutable.
 /// </summary>
 public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
 {
@@ -23,10 +23,12 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <summary>A native queue with the default settings.</summary>
     public static QueueDeclaration Default { get; } = new(QueueType.Native, null, default, new SettingChanges());
 
-    /// <summary>Gives the defaults.</summary>
+    /// <summary>The type of the queue, which selects the defaults.</summary>
     public QueueType Type { get; }
 
-    /// <summary>AMQP's flag, which is only compared with later declarations. Null if no client of RabbitMQ declared it.</summary>
+    /// <summary>
+    /// AMQP's durable flag, which is only compared with later declarations. Null if no RabbitMQ client declared the queue.
+    /// </summary>
     public bool? Durable { get; }
 
     /// <summary>The arguments as they were written.</summary>
@@ -35,7 +37,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <summary>The settings without any policy.</summary>
     public QueueSettings Settings => field ??= EffectiveSettings.Merge(this, null, null);
 
-    /// <summary>The arguments with the changes that were made through <c>/v1</c>. Clients of RabbitMQ see these.</summary>
+    /// <summary>The arguments with the changes that were made through <c>/v1</c>. RabbitMQ clients see these arguments.</summary>
     public FieldTable CurrentArguments
     {
         get
@@ -57,7 +59,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     }
 
     /// <summary>
-    /// The settings of a native queue with the same arguments. Declarations of two protocols are compared by these.
+    /// The settings of a native queue with the same arguments. Used to compare declarations from different protocols.
     /// </summary>
     public QueueSettings AsNative
     {
@@ -74,17 +76,19 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         }
     }
 
-    /// <summary>What was set through <c>/v1</c>, and AMQP's flag auto-delete. Never change the object.</summary>
+    /// <summary>The settings that were set through <c>/v1</c>, and AMQP's auto-delete flag. Never modify this object.</summary>
     internal SettingChanges Changes { get; }
 
-    /// <summary>The values that the queue sets itself. A policy does not replace them as it replaces defaults.</summary>
+    /// <summary>
+    /// The values that the queue sets explicitly. A policy replaces defaults, but does not simply replace these values.
+    /// </summary>
     internal SettingChanges Own => field ??= Durable is null ? Changes : ReadArguments().Then(Changes).WithoutNulls(Type);
 
-    /// <summary>The bytes of its names and arguments.</summary>
+    /// <summary>The bytes of the arguments and of the names in the dead-letter target.</summary>
     internal int TextBytes => Arguments.Encoded.Length
         + (Changes.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
 
-    /// <summary>The steps of <see cref="Work"/> for reading or comparing its arguments. A field has at least 2 bytes.</summary>
+    /// <summary>The steps of <see cref="Work"/> for reading or comparing the arguments. A field has at least 2 bytes.</summary>
     internal int WorkToRead => Durable is null ? 0 : Work.Definition + Arguments.Encoded.Length;
 
     /// <summary>A queue that has exactly these settings while no policy applies.</summary>
@@ -93,7 +97,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         SettingChanges changes = SettingChanges.To(settings);
         if (settings.Type != QueueType.Native)
         {
-            // These two would otherwise be derived from other settings.
+            // These two settings would otherwise be derived from other settings.
             changes.Put(QueueSetting.Overflow, (long)settings.Overflow);
             changes.Put(QueueSetting.CountedFailures, (long)settings.CountedFailures);
         }
@@ -101,16 +105,14 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         return changes.IsEmpty ? Default : new QueueDeclaration(settings.Type, null, default, changes);
     }
 
-    /// <summary>A native queue that <see cref="Sets"/> these values, even those that equal the default.</summary>
+    /// <summary>A native queue that explicitly <see cref="Sets"/> these values, even values that equal the default.</summary>
     public static QueueDeclaration Of(SettingChanges changes) => Default.Having(changes.WithoutNulls(QueueType.Native));
 
     /// <summary>
-    /// A queue as a client of RabbitMQ declares it. Only a declaration without a <see cref="Fault"/> may create one.
+    /// A queue as a RabbitMQ client declares it. Only a declaration without a <see cref="Fault"/> may create a queue.
     /// </summary>
     /// <param name="type">Classic or quorum.</param>
     /// <param name="arguments">At most <see cref="MaxArgumentBytes"/>.</param>
-    /// <param name="durable">AMQP's flag.</param>
-    /// <param name="autoDelete">AMQP's flag.</param>
     public static QueueDeclaration Of(QueueType type, FieldTable arguments, bool durable, bool autoDelete) =>
         new(type, durable, arguments, autoDelete ? new SettingChanges().Set(QueueSetting.AutoDelete, 1) : new SettingChanges());
 
@@ -118,7 +120,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public bool Sets(QueueSetting setting) => Own.Names(setting);
 
     /// <summary>
-    /// The first argument that RabbitMQ refuses for a new queue of this type, and what to do; null if there is none.
+    /// The first argument that RabbitMQ refuses for a new queue of this type, with advice for the user; null if all arguments are
+    /// valid.
     /// </summary>
     public (string Argument, string Advice)? Fault()
     {
@@ -146,7 +149,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// The first flag or argument in which a second declaration differs, as RabbitMQ compares them. Arguments that this type does
     /// not have are not compared.
     /// </summary>
-    /// <returns>Its name and both values in words; null if the declarations are equivalent.</returns>
+    /// <returns>The name of the flag or argument, and both values as text; null if the declarations are equivalent.</returns>
     public (string Name, string Received, string Current)? Difference(QueueDeclaration received)
     {
         if (Durable is { } durable && received.Durable is { } wanted && durable != wanted)
@@ -187,16 +190,17 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <inheritdoc/>
     public override int GetHashCode() => Encode().GetHashCode();
 
-    /// <summary>The type and the values that are no defaults, for logs and tests.</summary>
+    /// <summary>The type and the explicit values, for logs and tests.</summary>
     public override string ToString() => $"{Type}: {Own}";
 
     /// <summary>
-    /// This declaration after a <see cref="ChangeQueue"/>. A value that the arguments and defaults give anyway removes the
-    /// earlier change, so a change can be undone. A value that is in effect already is not stored, because it may be a policy's.
+    /// This declaration after a <see cref="ChangeQueue"/>. A value that equals what the arguments and defaults give removes the
+    /// earlier change, so a change can be undone. A value that is already in effect is not stored, because it may come from a
+    /// policy.
     /// </summary>
     internal QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
     {
-        // A derived mode comes after the settings that it depends on.
+        // The dead-letter target comes first, because the derived overflow mode depends on the target.
         IEnumerable<QueueSetting> named = SettingTable.Rows.Select(row => row.Setting).Where(changes.Names)
             .OrderBy(setting => setting != QueueSetting.DeadLetters);
         QueueDeclaration next = this;
@@ -205,7 +209,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             SettingChanges change = changes.Where(each => each == setting);
             QueueDeclaration without = Having(next.Changes.Where(each => each != setting));
 
-            // The overflow mode decides whether messages are lost, so even its default holds against a policy.
+            // The overflow mode decides whether messages are lost, so it overrides a policy even if it equals the default.
             bool isUndone = Has(without.Settings)
                 && (setting != QueueSetting.Overflow || Has(EffectiveSettings.Of(without, policy, operatorPolicy)));
             next = isUndone ? without
@@ -247,7 +251,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     private QueueDeclaration Having(SettingChanges changes) =>
         Type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(Type, Durable, Arguments, changes);
 
-    /// <summary>The arguments of the other type count, too: a native queue is compared with them.</summary>
+    /// <summary>
+    /// Also reads the arguments of the other RabbitMQ queue type, because a native queue is compared with them.
+    /// </summary>
     private SettingChanges ReadArguments()
     {
         Dictionary<string, Field> fields = RabbitKey.Index(Arguments);

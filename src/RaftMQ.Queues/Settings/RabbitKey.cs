@@ -47,30 +47,34 @@ public enum KeyUse
     /// <summary>RabbitMQ does not know the key.</summary>
     Extension = 16,
 
-    /// <summary>A second declaration of a queue may have another value, as in RabbitMQ. The first value holds.</summary>
+    /// <summary>
+    /// A second declaration of a queue may have another value, as in RabbitMQ. The first value stays in effect.
+    /// </summary>
     NotCompared = 32,
 }
 
-/// <summary>An argument of a queue, or a key of a policy, as clients of RabbitMQ write it.</summary>
+/// <summary>An argument of a queue, or a key of a policy, as RabbitMQ clients write it.</summary>
 /// <param name="Name">The key in a policy.</param>
-/// <param name="Use">Where it may be written.</param>
-/// <param name="Values">What it accepts.</param>
-/// <param name="Types">The types of RabbitMQ that accept the argument. The others refuse it.</param>
+/// <param name="Use">Where the key may be written.</param>
+/// <param name="Values">The values that the key accepts.</param>
+/// <param name="Types">The RabbitMQ queue types that accept the argument. The other types refuse it.</param>
 public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Targets Types = Targets.Queues)
 {
     /// <summary>The name of the argument.</summary>
     public string Argument { get; } = "x-" + Name;
 
-    /// <summary>A policy with this key applies to no other type of RabbitMQ. None of its keys does.</summary>
+    /// <summary>The RabbitMQ queue types that a policy with this key can apply to. Other types ignore the whole policy.</summary>
     public Targets PolicyTypes { get; init; } = Types;
 
-    /// <summary>Whether a queue of this type can have the argument. A native queue has those of both other types.</summary>
+    /// <summary>
+    /// Whether a queue of this type can have the argument. A native queue has the classic and the quorum arguments.
+    /// </summary>
     internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument)
         && (type == QueueType.Native ? Types != Targets.None : Types.HasFlag(TargetOf(type)));
 
     internal static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
 
-    /// <summary>The fields of a table by name. Of two with the same name, the first counts.</summary>
+    /// <summary>The fields of a table by name. If a name occurs twice, the first field wins.</summary>
     internal static Dictionary<string, Field> Index(FieldTable table)
     {
         var fields = new Dictionary<string, Field>(StringComparer.Ordinal);
@@ -83,9 +87,10 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
     }
 
     /// <summary>
-    /// The settings that some fields set. If two keys set the same one, the lower limit or the later key holds.
+    /// Translates fields to settings. If two keys set the same setting, the lower value wins for a limit, and otherwise the later
+    /// key.
     /// </summary>
-    /// <param name="find">The field of a key, if the table has it and its value is allowed.</param>
+    /// <param name="find">Returns the field of a key, if the table has the field and its value is allowed.</param>
     internal static SettingChanges Read(Func<RabbitKey, Field?> find)
     {
         var settings = new SettingChanges();
@@ -93,7 +98,7 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
         {
             if (row is { Setting: not QueueSetting.DeadLetters } && find(key) is { } field)
             {
-                // Only values that no queue can reach are above the range.
+                // A value above the range is too high for any queue to reach, so capping it is safe.
                 long? value = key.Values.Read(KeyValues.Of(field));
                 value = value > row.Range.Max && row.Words.IsEmpty ? row.Range.Max : value;
                 bool isSecondLimit = settings.TryGet(row.Setting, out long? first) && row.IsLimit;
@@ -107,7 +112,7 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
             : settings;
     }
 
-    /// <summary>The keys that say the same as some settings in a queue of one type. Values without a key are left out.</summary>
+    /// <summary>Translates settings to the keys of one queue type. Values that no key can express are left out.</summary>
     internal static IEnumerable<(RabbitKey Key, object Value)> Write(SettingChanges settings, QueueType type)
     {
         foreach (SettingRow row in SettingTable.Rows)
@@ -164,8 +169,9 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     };
 
     /// <summary>
-    /// RabbitMQ counts the allowed returns, and the setting also counts the last one. RabbitMQ does not check the argument: a
-    /// negative value, or one that is no number, means no limit. So does a value that the count of failures cannot reach.
+    /// RabbitMQ's limit counts the allowed returns. The setting also counts the final failure, so it is higher by one. RabbitMQ
+    /// does not check the argument: a negative or non-numeric value means no limit. So does a value that the failure count cannot
+    /// reach.
     /// </summary>
     internal static readonly KeyValues DeliveryLimit = new(
         "a whole number, negative for no limit",
@@ -181,14 +187,14 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         ForArgument = Any,
     };
 
-    /// <summary>RabbitMQ does not check the argument: a value that is no whole number means no limit.</summary>
+    /// <summary>RabbitMQ does not check the argument: a value that is not an integer means no limit.</summary>
     internal static readonly KeyValues ConsumerTimeout = Number(0) with
     {
         Read = value => value is long ms ? Math.Max(0, ms) : null,
         ForArgument = Any,
     };
 
-    /// <summary>The check of an argument, if RabbitMQ's differs from that of the policy key.</summary>
+    /// <summary>The check for a queue argument, if RabbitMQ checks the argument differently from the policy key.</summary>
     internal KeyValues? ForArgument { get; init; }
 
     /// <summary>The value of a field. Timestamps, lists and tables are not decoded, because no key accepts them.</summary>
@@ -196,7 +202,7 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         ? (field.Type, new Utf8Text(field.Value))
         : field.ToObject();
 
-    /// <summary>A value for an error message.</summary>
+    /// <summary>Formats a value for an error message.</summary>
     internal static string Show(Field field) => Of(field) switch
     {
         string text => $"'{(text.Length > 60 ? text[..60] + "..." : text)}'",
@@ -220,7 +226,7 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         value => value is true ? on : off,
         number => number == on ? true : number == off ? false : null);
 
-    /// <param name="words">The word for each value of the setting; null if it has none.</param>
+    /// <param name="words">The word for each value of the setting; null for a value without a word.</param>
     internal static KeyValues Words(params string?[] words) => new(
         string.Join(" or ", words.OfType<string>()),
         value => value is string word && words.Contains(word),

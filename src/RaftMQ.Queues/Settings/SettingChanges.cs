@@ -3,7 +3,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Settings;
 
-/// <summary>New values for some settings of a queue. The others stay as they are.</summary>
+/// <summary>New values for some settings of a queue. The other settings stay as they are.</summary>
 public sealed class SettingChanges
 {
     private readonly NumberedValues _values;
@@ -26,7 +26,7 @@ public sealed class SettingChanges
     /// <summary>How many settings are named.</summary>
     internal int Count => _values.Count + (_namesDeadLetters ? 1 : 0);
 
-    /// <summary>The changes that lead from the defaults of their type to these settings.</summary>
+    /// <summary>The changes that turn the defaults of the queue type into these settings.</summary>
     public static SettingChanges To(QueueSettings settings)
     {
         var changes = new SettingChanges();
@@ -39,9 +39,9 @@ public sealed class SettingChanges
         return settings.DeadLetters is null ? changes : changes.SetDeadLetters(settings.DeadLetters);
     }
 
-    /// <summary>Changes one setting, and returns these changes.</summary>
-    /// <param name="setting">Any but the dead-letter target.</param>
-    /// <param name="value">As <see cref="SettingRow"/> describes it.</param>
+    /// <summary>Changes one setting, and returns this object.</summary>
+    /// <param name="setting">Any setting except the dead-letter target.</param>
+    /// <param name="value">Encoded as <see cref="SettingRow"/> describes.</param>
     /// <exception cref="ArgumentOutOfRangeException">The row of the setting does not allow the value.</exception>
     public SettingChanges Set(QueueSetting setting, long? value)
     {
@@ -49,7 +49,7 @@ public sealed class SettingChanges
         return this;
     }
 
-    /// <summary>Changes where dead letters go, and returns these changes. Null removes the target.</summary>
+    /// <summary>Changes the dead-letter target, and returns this object. Null removes the target.</summary>
     public SettingChanges SetDeadLetters(DeadLetterTarget? target)
     {
         (_namesDeadLetters, DeadLetters) = (true, target);
@@ -68,7 +68,7 @@ public sealed class SettingChanges
             .Concat(_namesDeadLetters ? [$"DeadLetters = {DeadLetters}"] : []));
 
     /// <summary>
-    /// Settings with these changes. The same object if nothing changes, so that most queues share their defaults.
+    /// Applies the changes. Returns the same object if nothing changes, so that most queues share their defaults.
     /// </summary>
     public QueueSettings ApplyTo(QueueSettings settings)
     {
@@ -83,10 +83,12 @@ public sealed class SettingChanges
 
     internal bool TryGet(QueueSetting setting, out long? value) => _values.TryGetValue((byte)setting, out value);
 
-    /// <summary>Sets a value without a check. It may be <see cref="SettingTable.DropHead"/>, which is never encoded.</summary>
+    /// <summary>
+    /// Sets a value without a check. The value may be <see cref="SettingTable.DropHead"/>, which is never encoded.
+    /// </summary>
     internal void Put(QueueSetting setting, long? value) => _values[(byte)setting] = value;
 
-    /// <summary>These changes and later ones, as a new object.</summary>
+    /// <summary>A new object with these changes, followed by the later changes.</summary>
     internal SettingChanges Then(SettingChanges later)
     {
         SettingChanges both = Where((_, _) => true, _namesDeadLetters);
@@ -98,15 +100,18 @@ public sealed class SettingChanges
         return later._namesDeadLetters ? both.SetDeadLetters(later.DeadLetters) : both;
     }
 
-    /// <summary>Some of these changes, as a new object.</summary>
+    /// <summary>A new object with the changes that pass a filter.</summary>
     internal SettingChanges Where(Func<QueueSetting, bool> keeps) =>
         Where((setting, _) => keeps(setting), _namesDeadLetters && keeps(QueueSetting.DeadLetters));
 
-    /// <summary>These changes without the limits that they remove, so that a policy can set those.</summary>
+    /// <summary>A copy without the changes that remove a limit, so that a policy can set those limits.</summary>
     internal SettingChanges WithoutNulls(QueueType type) =>
         Where((setting, value) => (value ?? EffectiveSettings.DefaultsOf(type)[setting]) is not null, DeadLetters is not null);
 
-    /// <summary>Settings of <c>/v1</c> as RabbitMQ needs them: its default overflow mode is the other one.</summary>
+    /// <summary>
+    /// Adapts settings of <c>/v1</c> for RabbitMQ clients. RabbitMQ drops by default, so a refusing overflow mode must be
+    /// explicit.
+    /// </summary>
     internal SettingChanges ForRabbitMq()
     {
         SettingChanges changes = Where(setting => setting != QueueSetting.Overflow);

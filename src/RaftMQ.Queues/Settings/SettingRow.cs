@@ -2,25 +2,26 @@ using System.Collections.Immutable;
 
 namespace RaftMQ.Queues;
 
-/// <summary>Which value holds if a queue and a policy of the management API both have one.</summary>
+/// <summary>Which value wins if a queue and a policy of the management API both set the same setting.</summary>
 public enum SettingMerge
 {
     /// <summary>The value of the queue.</summary>
     Queue,
 
-    /// <summary>The lower value. Null is the highest.</summary>
+    /// <summary>The lower value. Null means no limit, so it counts as the highest value.</summary>
     Lower,
 
-    /// <summary>The lower value. 0 means no limit, so it is the highest.</summary>
+    /// <summary>The lower value. 0 means no limit, so it counts as the highest value.</summary>
     LowerAboveZero,
 
     /// <summary>The value of the policy in a quorum queue, and the value of the queue in the other types.</summary>
     PolicyInQuorumQueue,
 }
 
-/// <summary>One setting of a queue. Its value is a number: 0 or 1 for a flag, and the index for a word.</summary>
-/// <param name="Setting">Its id.</param>
-/// <param name="Range">The allowed values. Empty for the dead-letter target, which is no number.</param>
+/// <summary>
+/// One setting of a queue. The value is always a number: 0 or 1 for a flag, and an index into <see cref="Words"/> for a choice.
+/// </summary>
+/// <param name="Range">The allowed values. Empty for the dead-letter target, which is not a number.</param>
 /// <param name="Get">Reads the value.</param>
 /// <param name="With">Copies settings with another value.</param>
 public sealed record SettingRow(
@@ -35,19 +36,21 @@ public sealed record SettingRow(
     /// <summary>The names of the values, if the setting is a choice.</summary>
     public ImmutableArray<string> Words { get; init; } = [];
 
-    /// <summary>The defaults of RabbitMQ's types; null if they equal the one in <see cref="QueueSettings.Default"/>.</summary>
+    /// <summary>
+    /// The defaults of RabbitMQ's queue types; null if they equal the value in <see cref="QueueSettings.Default"/>.
+    /// </summary>
     public (long Classic, long Quorum)? Defaults { get; init; }
 
-    /// <summary>Which of two values holds.</summary>
+    /// <summary>Which value wins if both the queue and a policy have one.</summary>
     public SettingMerge Merge { get; init; }
 
-    /// <summary>The arguments and policy keys that set it.</summary>
+    /// <summary>The arguments and policy keys for this setting.</summary>
     public ImmutableArray<RabbitKey> Keys { get; init; } = [];
 
-    /// <summary>Whether the value is true or false.</summary>
+    /// <summary>Whether the setting is a boolean.</summary>
     public bool IsFlag => Words.IsEmpty && Range is { Min: 0, Max: 1 };
 
-    /// <summary>Whether the setting is a limit, of which the lowest holds.</summary>
+    /// <summary>Whether the setting is a limit, so that the lowest value wins.</summary>
     internal bool IsLimit => Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
 
     /// <summary>The stricter of two limits.</summary>

@@ -41,7 +41,8 @@ public enum QueueSetting : byte
 public static class SettingTable
 {
     /// <summary>
-    /// RabbitMQ's overflow mode, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is known.
+    /// RabbitMQ's overflow mode <c>drop-head</c>, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is
+    /// known.
     /// </summary>
     internal const long DropHead = 4;
 
@@ -59,7 +60,7 @@ public static class SettingTable
 
     private static readonly KeyValues Locators = Words("client-local", "balanced", "random", "least-leaders", "min-masters");
 
-    /// <summary>The rows in the order of their numbers.</summary>
+    /// <summary>The rows in the order of <see cref="QueueSetting"/>.</summary>
     public static ImmutableArray<SettingRow> Rows { get; } =
     [
         new(QueueSetting.MaxFailures, new(0, Message.MaxFailures), s => s.MaxFailures, (s, v) => s with { MaxFailures = (int)v! })
@@ -100,7 +101,7 @@ public static class SettingTable
         {
             Help = "The highest priority of a message. Higher priorities count as this one.",
 
-            // With 0, RabbitMQ has two priorities, too.
+            // In RabbitMQ, x-max-priority 0 still gives two priorities.
             Keys =
             [
                 new("max-priority", Argument, Number(0, byte.MaxValue) with { Read = v => Math.Max((long)v!, 1) },
@@ -204,8 +205,8 @@ public static class SettingTable
     ];
 
     /// <summary>
-    /// The keys of RabbitMQ 4.2 that tune its storage and replication, or belong to streams. They are checked as there, and they
-    /// decide which queues a policy applies to. They change no setting.
+    /// The keys of RabbitMQ 4.2 that tune its storage and replication, or belong to streams. These keys are validated as in
+    /// RabbitMQ, and they decide which queues a policy applies to. They change no setting.
     /// </summary>
     public static ImmutableArray<RabbitKey> KeysWithoutEffect { get; } =
     [

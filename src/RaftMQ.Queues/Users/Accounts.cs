@@ -3,25 +3,23 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Users;
 
-/// <summary>
-/// All users, permissions and tokens at one moment. It never changes, so any thread may read it.
-/// </summary>
+/// <summary>All users, permissions and tokens at one moment. The object is immutable, so any thread may read it.</summary>
 public sealed record Accounts
 {
     /// <summary>The most users, the most permissions, and the most tokens.</summary>
     public const int MaxOfEach = 10_000;
 
-    /// <summary>The objects of a record, and its place in a set.</summary>
+    /// <summary>The memory of a record's objects and of its node in a set.</summary>
     private const int RecordMemoryBytes = 400;
 
     private Accounts()
     {
     }
 
-    /// <summary>Those of a new cluster.</summary>
+    /// <summary>The accounts of a new cluster.</summary>
     public static Accounts Empty { get; } = new();
 
-    /// <summary>How often they have changed.</summary>
+    /// <summary>How often the accounts have changed.</summary>
     public long Version { get; internal init; }
 
     /// <summary>Whether there has ever been a user <see cref="User.FirstAdmin"/>.</summary>
@@ -30,10 +28,10 @@ public sealed record Accounts
     /// <summary>All users, in the order of their names.</summary>
     public IEnumerable<User> Users => UserSet.InOrder;
 
-    /// <summary>All permissions. Those of one user come together.</summary>
+    /// <summary>All permissions, grouped by user.</summary>
     public IEnumerable<Permission> Permissions => PermissionSet.InOrder;
 
-    /// <summary>All tokens, in the order of their ids. Some may have expired.</summary>
+    /// <summary>All tokens, in the order of their ids. Expired tokens may be included.</summary>
     public IEnumerable<Token> Tokens => TokenSet.InOrder;
 
     internal RecordSet<User> UserSet { get; init; } = new(Identity.User);
@@ -58,7 +56,7 @@ public sealed record Accounts
     /// <summary>A token, or null.</summary>
     public Token? FindToken(string id) => TokenSet.Find(id);
 
-    /// <summary>Only the version, so that no hash gets into a log.</summary>
+    /// <summary>Shows only the version, so that no hash is logged.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"accounts, version {Version}");
 
     internal Accounts With(User user) => this with { UserSet = UserSet.With(user.Name, user) };
@@ -71,7 +69,7 @@ public sealed record Accounts
     internal Accounts WithoutPermissions(Func<Permission, bool> isRemoved) =>
         this with { PermissionSet = PermissionSet.Without(isRemoved) };
 
-    /// <summary>No name has a control character.</summary>
+    /// <summary>The separator is safe, because no user name has a control character.</summary>
     private static string KeyOf(string user, uint virtualHost) =>
         string.Create(CultureInfo.InvariantCulture, $"{user}\n{virtualHost}");
 }

@@ -5,6 +5,6 @@ namespace RaftMQ.Queues.Users;
 /// <summary>A user, a permission or a token.</summary>
 internal interface IAccountRecord
 {
-    /// <summary>Writes all its fields.</summary>
+    /// <summary>Writes all fields of the record.</summary>
     void Write(PayloadWriter writer);
 }

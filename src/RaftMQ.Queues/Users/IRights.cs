@@ -1,22 +1,22 @@
 namespace RaftMQ.Queues.Users;
 
 /// <summary>
-/// What a user may do. An operation states its needs against this interface, and the broker implements it. Each method returns
-/// what is missing, in words for the client, or null if nothing is.
+/// What a user may do. An operation checks its required permissions against this interface, which the broker implements. Each
+/// check returns the missing permission as text for the client, or null if nothing is missing.
 /// </summary>
 public interface IRights
 {
     /// <summary>
-    /// Whether the write permission for a queue is enough to publish to the queue by its name. This holds for users of
-    /// <c>/v1</c>, because the permission for the default exchange would open all queues. Users of the management API need that
-    /// permission, as in RabbitMQ.
+    /// Whether the write permission for a queue is enough to publish to the queue by its name. True for users of <c>/v1</c>,
+    /// because the permission for the default exchange would open all queues. Users of the management API need the permission for
+    /// the default exchange, as in RabbitMQ.
     /// </summary>
     bool MayPublishWithQueuePermission { get; }
 
     /// <summary>The name of a queue that the operation settles; null if the queue was deleted.</summary>
     QueueName? NameOfSettledQueue(uint id);
 
-    /// <summary>Requires a role, or a higher one.</summary>
+    /// <summary>Requires this role or a higher role.</summary>
     string? MissingRole(UserRole role);
 
     /// <summary>Requires any permission in a virtual host.</summary>
@@ -40,7 +40,7 @@ public enum Access
     Read,
 }
 
-/// <summary>The needs that several operations share.</summary>
+/// <summary>The permission checks that several operations share.</summary>
 internal static class RightsExtensions
 {
     /// <summary>The name of the default exchange in patterns.</summary>
@@ -61,7 +61,7 @@ internal static class RightsExtensions
             : missing;
     }
 
-    /// <summary>A dead-letter target reads from one queue, and writes to others.</summary>
+    /// <summary>With a dead-letter target, the user must also be allowed to read the queue and publish to the target.</summary>
     public static string? MissingToConfigure(this IRights rights, QueueName queue, QueueSettings settings) =>
         rights.MissingOnQueue(Access.Configure, queue) ?? (settings.DeadLetters is not { } target ? null
             : rights.MissingOnQueue(Access.Read, queue)

@@ -3,14 +3,14 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues.Users;
 
 /// <summary>
-/// What a user may do in a virtual host. Each pattern is a regular expression for names of queues
-/// and exchanges, as in RabbitMQ. An empty one fits no name.
+/// What a user may do in a virtual host. Each pattern is a regular expression for names of queues and exchanges, as in RabbitMQ.
+/// An empty pattern matches no name.
 /// </summary>
 /// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The number of the virtual host.</param>
-/// <param name="Configure">What it may create, change and delete.</param>
-/// <param name="Write">Where it may send messages.</param>
-/// <param name="Read">Where it may get messages from.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Configure">What the user may create, change and delete.</param>
+/// <param name="Write">Where the user may publish messages.</param>
+/// <param name="Read">Where the user may receive messages from.</param>
 public sealed record Permission(string User, uint VirtualHost, string Configure, string Write, string Read) : IAccountRecord
 {
     /// <summary>The most bytes of a pattern.</summary>

@@ -4,10 +4,8 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Users;
 
-/// <summary>
-/// Records in the order of their keys, with their hash and size. It never changes.
-/// </summary>
-/// <param name="Kind">What they are, see <see cref="Identity"/>.</param>
+/// <summary>An immutable set of records, sorted by key, with their total hash and size.</summary>
+/// <param name="Kind">The kind of the records; see <see cref="Identity"/>.</param>
 internal sealed record RecordSet<T>(int Kind)
     where T : class, IAccountRecord
 {
@@ -26,7 +24,7 @@ internal sealed record RecordSet<T>(int Kind)
 
     public T? Find(string key) => Records.GetValueOrDefault(key);
 
-    /// <summary>Adds a record, or replaces the one with the same key.</summary>
+    /// <summary>Adds a record, or replaces the record with the same key.</summary>
     public RecordSet<T> With(string key, T record)
     {
         RecordSet<T> rest = Without(key);

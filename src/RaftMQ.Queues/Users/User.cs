@@ -4,27 +4,25 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Users;
 
 /// <summary>A person or a program that may log in.</summary>
-/// <param name="Name">Its name, at most 255 bytes.</param>
-/// <param name="Role">Its role.</param>
-/// <param name="PasswordHash">The hash of its password, at most 255 bytes; empty if it has
-/// none.</param>
+/// <param name="Name">At most 255 bytes.</param>
+/// <param name="PasswordHash">At most 255 bytes; empty if the user has no password.</param>
 public sealed record User(string Name, UserRole Role, string PasswordHash) : IAccountRecord
 {
     /// <summary>The name of the first administrator.</summary>
     public const string FirstAdmin = "admin";
 
-    /// <summary>The limits of its connections and channels in the whole cluster.</summary>
+    /// <summary>The limits on the user's connections and channels in the whole cluster.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
     /// <summary>
-    /// Its tags as the management API got them, with commas between; at most 255 bytes. Null for a user of <c>/v1</c>.
+    /// The tags as the management API received them, separated by commas; at most 255 bytes. Null for a user of <c>/v1</c>.
     /// </summary>
     public string? Tags { get; init; }
 
-    /// <summary>The number by which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
+    /// <summary>The key under which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
     public static ulong TagOf(string name) => RecordHash.OfBytes(Identity.User, Utf8Text.Of(name).Bytes.Span) | 1;
 
-    /// <summary>Only the name, so that the hash gets into no log.</summary>
+    /// <summary>Shows only the name, so that the password hash is never logged.</summary>
     public override string ToString() => Name;
 
     void IAccountRecord.Write(PayloadWriter writer)

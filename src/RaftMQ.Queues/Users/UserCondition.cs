@@ -2,10 +2,10 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Users;
 
-/// <summary>When a <see cref="SetUser"/> is done. The numbers are part of the log format.</summary>
+/// <summary>The precondition of a <see cref="SetUser"/>. The numbers are part of the log format.</summary>
 public enum UserCondition : byte
 {
-    /// <summary>Whether the user exists or not.</summary>
+    /// <summary>The user may exist or not.</summary>
     Always = 0,
 
     /// <summary>If the user does not exist.</summary>

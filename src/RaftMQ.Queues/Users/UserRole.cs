@@ -1,12 +1,12 @@
 namespace RaftMQ.Queues.Users;
 
 /// <summary>
-/// What a user may do beside its permissions. Each role includes the ones before it. The numbers
-/// are part of the log format.
+/// What a user may do in addition to the user's permissions. Each role includes the lower roles. The numbers are part of the log
+/// format.
 /// </summary>
 public enum UserRole : byte
 {
-    /// <summary>Only its permissions.</summary>
+    /// <summary>No rights beyond the user's permissions.</summary>
     None = 0,
 
     /// <summary>Sees the cluster and all virtual hosts, but no message.</summary>
