@@ -3,8 +3,8 @@ using System.Numerics;
 namespace RaftMQ.Simulation;
 
 /// <summary>
-/// Random numbers from a seed, the same on every machine (SplitMix64: Steele, Lea, Flood, 2014). It
-/// uses only integers, because logarithms differ between libraries.
+/// Random numbers from a seed, the same on every machine (SplitMix64: Steele, Lea, Flood, 2014). The class uses only integers,
+/// because logarithms differ between math libraries.
 /// </summary>
 public sealed class RandomSource
 {
@@ -13,7 +13,6 @@ public sealed class RandomSource
     private readonly ulong _seed;
     private ulong _state;
 
-    /// <summary>Creates a source with a seed.</summary>
     public RandomSource(ulong seed)
     {
         _seed = seed;
@@ -27,25 +26,21 @@ public sealed class RandomSource
         return Mix(_state);
     }
 
-    /// <summary>
-    /// A number from 0 to less than <paramref name="bound"/>, which is at least 1.
-    /// </summary>
+    /// <summary>A number from 0 to less than <paramref name="bound"/>, which is at least 1.</summary>
     public int Below(int bound) => (int)Math.BigMul(Next(), (ulong)bound, out _);
 
-    /// <summary>
-    /// A number from <paramref name="low"/> to <paramref name="high"/>, both included.
-    /// </summary>
+    /// <summary>A number from <paramref name="low"/> to <paramref name="high"/>, both included.</summary>
     public long Between(long low, long high) => low + (long)Math.BigMul(Next(), (ulong)(high - low + 1), out _);
 
-    /// <summary>True in this percentage of the cases.</summary>
+    /// <summary>True with a probability of <paramref name="share"/> percent.</summary>
     public bool Percent(int share) => Below(100) < share;
 
-    /// <summary>True in so many of a million cases.</summary>
+    /// <summary>True with a probability of <paramref name="share"/> in a million.</summary>
     public bool PerMillion(int share) => share > 0 && Below(1_000_000) < share;
 
     /// <summary>
-    /// An exponentially distributed time with this mean. It interpolates between powers of two, and
-    /// is at most 9 % off.
+    /// An exponentially distributed time with this mean. The logarithm is interpolated between powers of two, so the error is at
+    /// most 9 %.
     /// </summary>
     public long Exponential(long mean)
     {
@@ -56,12 +51,11 @@ public sealed class RandomSource
         return (long)((Int128)mean * logarithm / 1_000_000 * Ln2PerMillion / 1_000_000);
     }
 
-    /// <summary>One of several values.</summary>
     public T OneOf<T>(ReadOnlySpan<T> choices) => choices[Below(choices.Length)];
 
     /// <summary>
-    /// Returns a source for one purpose. It depends only on the seed, and not on the numbers drawn
-    /// so far. So leaving out one purpose does not change the others.
+    /// Returns a source for one purpose. The new source depends only on the seed, and not on the numbers drawn so far. So
+    /// omitting one purpose does not change the numbers of other purposes.
     /// </summary>
     public RandomSource Fork(ulong purpose) => new(Mix(_seed ^ Mix(purpose + 0xD1B54A32D192ED03)));
 

@@ -6,16 +6,13 @@ using RaftMQ.Simulation.Model;
 
 namespace RaftMQ.Simulation.Checkers;
 
-/// <summary>A request of the committed log, and what the model says about it.</summary>
-/// <param name="Index">The log index of its entry.</param>
-/// <param name="TimeMs">The log time of its entry.</param>
-/// <param name="Identity">What was asked.</param>
-/// <param name="Operation">The operation.</param>
-/// <param name="Reply">The reply.</param>
+/// <summary>A request of the committed log, and the model's result for the request.</summary>
+/// <param name="Index">The log index of the request's entry.</param>
+/// <param name="TimeMs">The log time of the request's entry.</param>
 internal sealed record AppliedRequest(
     ulong Index, long TimeMs, RequestIdentity Identity, IOperation Operation, RequestResult Reply)
 {
-    /// <summary>The messages that a take got.</summary>
+    /// <summary>The messages that a receive returned.</summary>
     public IReadOnlyList<ModelDelivery> Deliveries { get; init; } = [];
 
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
@@ -28,6 +25,6 @@ internal sealed record AppliedRequest(
     /// <summary>The attempt of a client that got this reply, or null.</summary>
     public Operation? Attempt { get; set; }
 
-    /// <summary>Whether a node sent it for itself, to return messages that no client got.</summary>
+    /// <summary>Whether a node sent the request itself, to return messages that reached no client.</summary>
     public bool IsOfNode => Operation is Settle { Outcome: SettleOutcome.Unseen };
 }

@@ -3,16 +3,14 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Checks that each topic behaves as a first-in-first-out queue, in O(n log n) and without log
-/// indexes. If all values are unique, a history is linearizable exactly if it has none of four bad
-/// patterns (Henzinger, Sezgin, Vafeiadis, "Aspect-oriented linearizability proofs", CONCUR 2013).
-/// Messages that remain at the end count as popped then. Messages that are gone and that no client
-/// got must have been taken by pops with an unknown result. Invariants I13 and I17.
+/// Checks that each topic behaves as a first-in-first-out queue, in O(n log n) and without log indexes. If all values are unique,
+/// a history is linearizable if and only if it has none of four bad patterns (Henzinger, Sezgin, Vafeiadis, "Aspect-oriented
+/// linearizability proofs", CONCUR 2013). Remaining messages count as popped at the end. A missing message that no client
+/// received must have been removed by a pop with an unknown result. Invariants I13 and I17.
 /// </summary>
 internal static class FifoCheck
 {
-    /// <summary>Checks a topic.</summary>
-    /// <returns>What is wrong, or null.</returns>
+    /// <returns>The first problem, or null.</returns>
     public static Finding? Check(TopicHistory topic)
     {
         var intervals = new MessageIntervals(topic);
@@ -21,8 +19,7 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Patterns 1 and 2: a value that was never published or published too late, and a value that
-    /// two requests got.
+    /// Patterns 1 and 2: a popped value that was never published or was published too late, and a value that was popped twice.
     /// </summary>
     private static Finding? FromNowhere(TopicHistory topic, MessageIntervals intervals)
     {
@@ -42,8 +39,8 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Pattern 3: a was published before b, but b was popped before anybody asked for a. It is
-    /// enough to compare each value with the earlier published value that was popped last.
+    /// Pattern 3: a was published before b, but the pop of b ended before the pop of a began. Each value is compared only with
+    /// the earlier published value that was popped last.
     /// </summary>
     private static Finding? Inverted(TopicHistory topic, MessageIntervals intervals)
     {
@@ -69,9 +66,8 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Pattern 4: the topic was reported as empty, although at every moment of this request it
-    /// contained a message. Each message is certainly there from the end of its publish to the
-    /// start of its pop. Overlapping times are merged first.
+    /// Pattern 4: a request found the topic empty, although the topic had a message during the whole request. A message is
+    /// certainly present from the end of its publish to the start of its pop. Overlapping intervals are merged first.
     /// </summary>
     private static Finding? EmptyWhileInside(TopicHistory topic, MessageIntervals intervals)
     {

@@ -3,15 +3,16 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Checkers;
 
-/// <summary>Runs all checks on the history of a finished run.</summary>
+/// <summary>Runs all checks on the history of a finished simulation.</summary>
 public static class HistoryChecks
 {
     /// <summary>Runs all checks on a history and returns the result of each.</summary>
     /// <param name="history">What clients saw and what was committed.</param>
-    /// <param name="topics">The queues that only got plain publishes and pops, like topics.
-    /// Two more checks apply to them, which do not use the log indexes of the replies.</param>
-    /// <param name="budget">The maximum number of steps of the linearizability search, for each
-    /// topic.</param>
+    /// <param name="topics">
+    /// The queues that had only plain publishes and pops. Two more checks apply to these queues; neither check uses the log
+    /// indexes of the replies.
+    /// </param>
+    /// <param name="budget">The maximum number of steps of the linearizability search, for each topic.</param>
     public static HistoryResult Check(History history, IReadOnlyList<string> topics, long budget = WglCheck.DefaultBudget) =>
         Check(history, new Replay(history.Entries), topics, budget);
 

@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Checkers;
 
-/// <summary>The checks of a finished run.</summary>
+/// <summary>The checks of a finished simulation.</summary>
 public enum HistoryCheck
 {
     /// <summary>The order of the log: <see cref="LogCheck"/>.</summary>
@@ -16,18 +16,20 @@ public enum HistoryCheck
 }
 
 /// <summary>The result of all checks.</summary>
-/// <param name="Findings">The first problem that each check found. It is empty if there is
-/// none.</param>
+/// <param name="Findings">The first problem that each check found; empty if all checks passed.</param>
 /// <param name="Messages">How many publishes were confirmed.</param>
-/// <param name="CheckedByWgl">Topics with at least one publish that the linearizability search
-/// checked, too.</param>
-/// <param name="SkippedByWgl">Topics that were not checked, because of <see cref="Replay.HasKeyCollision"/>.</param>
+/// <param name="CheckedByWgl">
+/// The number of topics with at least one publish that the linearizability search also checked.
+/// </param>
+/// <param name="SkippedByWgl">
+/// The number of topics that were not checked, because of <see cref="Replay.HasKeyCollision"/>.
+/// </param>
 public sealed record HistoryResult(
     IReadOnlyList<(HistoryCheck Check, Finding Finding)> Findings, long Messages, int CheckedByWgl, int SkippedByWgl)
 {
     /// <summary>
-    /// The first problem, with the names of all checks that found one, or null. If only one check
-    /// found a problem, another check may be wrong.
+    /// The first problem, with the names of all checks that failed; or null. If only one check failed, another check may have a
+    /// bug.
     /// </summary>
     public Finding? Finding =>
         Findings.Count == 0 ? null

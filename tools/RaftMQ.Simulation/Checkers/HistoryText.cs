@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Checkers;
 
-/// <summary>Describes operations in the messages of the checks.</summary>
+/// <summary>Formats operations for the error messages of the checks.</summary>
 internal static class HistoryText
 {
     private const int MaxBodyBytes = 20;

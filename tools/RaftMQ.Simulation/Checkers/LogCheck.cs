@@ -7,15 +7,14 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The main check, in O(n log n). Every reply names its log index, so the order of the log is the
-/// order to verify (as in TigerBeetle's Jepsen test). The indexes must respect real time, every
-/// reply must be what the model says at its index, and the log must have each request as often as
-/// clients sent it. Invariants I13, I14 and I18.
+/// The main check, in O(n log n). Every reply has a log index, so the order of the log is the order to verify (as in
+/// TigerBeetle's Jepsen test). The indexes must respect real time. Every reply must equal the model's result at its index. The
+/// log must have each request as often as clients sent the request. Invariants I13, I14 and I18.
 /// </summary>
 internal static class LogCheck
 {
-    /// <summary>Checks a history. It also records which attempts got which replies.</summary>
-    /// <returns>What is wrong, or null.</returns>
+    /// <summary>Checks a history, and sets <see cref="AppliedRequest.Attempt"/> for the requests that had a reply.</summary>
+    /// <returns>The first problem, or null.</returns>
     public static Finding? Check(History history, Replay replay)
     {
         var realTime = new RealTime(history.Operations);
@@ -54,7 +53,7 @@ internal static class LogCheck
         return null;
     }
 
-    /// <summary>A take from an empty queue needs no log entry, only a read.</summary>
+    /// <summary>A receive from an empty queue needs no log entry, only a read.</summary>
     private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
     {
         OperationResult result = operation.Result;
@@ -86,9 +85,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// A client has sent each request of the log before, and the log does not have it more often
-    /// than there were attempts that may have happened. With a key a node may send one attempt
-    /// several times: then the model knows that it was done before.
+    /// Checks that a client sent each request of the log, and that the log has no more copies than there were attempts that may
+    /// have taken effect. A node may send an attempt with a key several times; the model then detects the duplicate.
     /// </summary>
     private static Finding? CheckRequests(History history, Replay replay, RealTime realTime)
     {
@@ -127,8 +125,7 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Whether an entry with an effect can come from this attempt. A take that found nothing has
-    /// taken nothing.
+    /// Whether an entry with an effect can come from this attempt. A receive that returned no message has no effect.
     /// </summary>
     private static bool MayBeInLog(Operation operation) => operation.Ending switch
     {
@@ -139,8 +136,8 @@ internal static class LogCheck
     };
 
     /// <summary>
-    /// Leaders propose some operations, and the first entry sets the limits. A take that waits for
-    /// a message may try in vain several times, and its node reports that the queue is in use.
+    /// Not from clients: the operations that leaders propose, and the limits in the first entry. Also, a long poll may cause
+    /// several empty receives, and its node reports that the queue is in use.
     /// </summary>
     private static bool IsOfClient(AppliedRequest applied) =>
         applied.Operation.Kind is not (OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime

@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// When a message was in its topic, as far as it is known. It was added between the first two times
-/// and removed between the last two.
+/// The known bounds of the time that a message spent in its topic. The message was added during the publish interval, and removed
+/// during the pop interval.
 /// </summary>
 internal sealed class MessageInterval(string value)
 {
@@ -14,7 +14,7 @@ internal sealed class MessageInterval(string value)
 
     public long PopBegins { get; set; } = long.MaxValue;
 
-    /// <summary><see cref="long.MaxValue"/> if no client is known to have it.</summary>
+    /// <summary><see cref="long.MaxValue"/> if no client is known to have received the message.</summary>
     public long PopEnds { get; set; } = long.MaxValue;
 
     public bool IsPopped => PopEnds < long.MaxValue;

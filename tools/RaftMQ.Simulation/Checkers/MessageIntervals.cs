@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The intervals of all messages of a topic, and the requests that found the topic empty. Messages
-/// that remain count as popped after the end, in order.
+/// The intervals of all messages of a topic, and the requests that found the topic empty. Remaining messages count as popped
+/// after the end, in order.
 /// </summary>
 internal sealed class MessageIntervals
 {
@@ -32,8 +32,7 @@ internal sealed class MessageIntervals
             Pop(pop);
         }
 
-        // These messages were popped between the first pop with an unknown result and the end of
-        // the run.
+        // The missing messages were popped between the first pop with an unknown result and the end of the simulation.
         foreach (TopicOperation publish in topic.Gone.Where(_ => topic.UnseenPops > 0))
         {
             MessageInterval interval = _byValue[publish.Value];
@@ -48,7 +47,7 @@ internal sealed class MessageIntervals
         }
     }
 
-    /// <summary>In the order of their requests.</summary>
+    /// <summary>The intervals, in the order of the publish requests.</summary>
     public IReadOnlyList<MessageInterval> All => _all;
 
     public IReadOnlyList<TopicOperation> Empty => _empty;
@@ -56,7 +55,7 @@ internal sealed class MessageIntervals
     /// <summary>The first pop of a value that was not published, or null.</summary>
     public TopicOperation? Unpublished { get; private set; }
 
-    /// <summary>The first pop of a value that another request got before, or null.</summary>
+    /// <summary>The first pop of a value that was already popped, or null.</summary>
     public TopicOperation? Twice { get; private set; }
 
     private void Publish(TopicOperation publish)

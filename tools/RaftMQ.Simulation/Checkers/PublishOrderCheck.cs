@@ -6,12 +6,12 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Checks lists of publishes, which may be applied in several entries, and that the publishes of a connection take effect in the
-/// order in which it sent them, also when entries are cut (I18). Publishes without a key are sent once and have unique bodies.
+/// Checks that the publishes of a connection take effect in the order of sending, even if entries are cut (I18). Also checks
+/// lists of publishes, which may be applied in several entries. Publishes without a key are sent once and have unique bodies.
 /// </summary>
 internal static class PublishOrderCheck
 {
-    /// <returns>What is wrong, or null.</returns>
+    /// <returns>The first problem, or null.</returns>
     public static Finding? Check(History history, Replay replay)
     {
         var places = new Dictionary<RequestIdentity, int>();

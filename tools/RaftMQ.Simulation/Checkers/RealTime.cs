@@ -2,9 +2,7 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Checkers;
 
-/// <summary>
-/// For each time of the run, the highest log index that any reply had named by then.
-/// </summary>
+/// <summary>For each time in the simulation, the highest log index of all replies up to this time.</summary>
 internal sealed class RealTime
 {
     private readonly long[] _endedAt;

@@ -7,8 +7,7 @@ using RaftMQ.Simulation.Model;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Applies the committed log to the model, and to the engine beside it. Afterwards it answers
-/// questions about the state at any index.
+/// Applies the committed log to both the model and the engine. Afterwards the state at any index can be queried.
 /// </summary>
 internal sealed class Replay
 {
@@ -41,13 +40,12 @@ internal sealed class Replay
     /// <summary>All requests, in the order of the log.</summary>
     public IReadOnlyList<AppliedRequest> Requests => _requests;
 
-    /// <summary>What is wrong with the log or the engine, or null.</summary>
+    /// <summary>The first problem with the log or the engine, or null.</summary>
     public Finding? Problem { get; private set; }
 
     /// <summary>
-    /// Whether the engine took another request with the same key for the same one. It remembers
-    /// only 15 bits of a request, so this happens once in 32,768 times. The log is not replayed
-    /// further.
+    /// Whether the engine confused two different requests with the same key. The engine stores only a 15-bit hash of a request,
+    /// so a collision happens once in 32,768 times. The replay stops at the collision.
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
@@ -57,13 +55,12 @@ internal sealed class Replay
     public IReadOnlyList<string> NamesAt(ulong index) => _names.Last(names => names.Index <= index).Names;
 
     /// <summary>
-    /// How many messages a take would find in a queue after everything up to this index was
-    /// applied; null if there was no such queue.
+    /// How many messages a receive would find in a queue after the log up to this index was applied; null if the queue did not
+    /// exist.
     /// </summary>
     public long? ForReceivesAt(string queue, ulong index) => !NamesAt(index).Contains(queue) ? null
         : _forReceives[queue].Last(count => count.Index <= index).Messages;
 
-    /// <summary>The body of a message.</summary>
     public ReadOnlyMemory<byte> BodyOf(ModelMessage message)
     {
         ReadOnlyMemory<byte> payload = _entries[message.Id.Entry].Payload;
@@ -119,12 +116,12 @@ internal sealed class Replay
             : null;
     }
 
-    /// <summary>The first request whose results differ, if there is one.</summary>
+    /// <summary>Describes the first request whose results differ; empty if no results differ.</summary>
     private string Difference(ModelResults expected) => expected.Operations.Zip(_results.Requests, expected.Requests)
         .Where(each => Comparable(each.Second) != Comparable(each.Third))
         .Select(each => $": {each.First} gives {each.Second}, and in the model {each.Third}").FirstOrDefault("");
 
-    /// <summary>At the end, each message is where the model has it, whoever holds it.</summary>
+    /// <summary>At the end, every message must have the same queue and holder in the engine as in the model.</summary>
     private Finding? CompareMessages()
     {
         foreach (ModelQueue queue in Model.Queues)
@@ -189,6 +186,9 @@ internal sealed class Replay
         }
     }
 
-    /// <summary>The place of a result among others does not matter, and the model does not say when a key is forgotten.</summary>
+    /// <summary>
+    /// Clears the fields that are not compared: the offset of a result among other results, and the time until a key expires,
+    /// which the model does not compute.
+    /// </summary>
     public static RequestResult Comparable(RequestResult reply) => reply.WithoutIndex() with { RetryAfterMs = 0 };
 }

@@ -8,36 +8,30 @@ internal sealed class TopicHistory
     public required string Name { get; init; }
 
     /// <summary>
-    /// The operations on the topic. If a client got no result, the log and the received and
-    /// remaining messages decide whether its operation is included.
+    /// The operations on the topic. For an operation without a result, the log and the received and remaining messages decide
+    /// whether the operation is included.
     /// </summary>
     public required IReadOnlyList<TopicOperation> Operations { get; init; }
 
-    /// <summary>The messages that are still in the topic at the end of the run, in order.</summary>
+    /// <summary>The messages that are still in the topic at the end of the simulation, in order.</summary>
     public required IReadOnlyList<string> Remaining { get; init; }
 
     /// <summary>
-    /// The acknowledged publishes whose messages no client received and that are not in <see
-    /// cref="Remaining"/>.
+    /// The acknowledged publishes whose messages no client received and that are not in <see cref="Remaining"/>.
     /// </summary>
     public required IReadOnlyList<TopicOperation> Gone { get; init; }
 
-    /// <summary>
-    /// The number of pops that removed a message, but whose reply no client received.
-    /// </summary>
+    /// <summary>The number of pops that removed a message, but whose reply no client received.</summary>
     public required int UnseenPops { get; init; }
 
-    /// <summary>The earliest time at which one of these pops can have happened.</summary>
+    /// <summary>The earliest possible time of any of the <see cref="UnseenPops"/>.</summary>
     public required long UnseenPopsBeginAt { get; init; }
 
-    /// <summary>
-    /// The time of the last event of any client. The remaining messages were read later.
-    /// </summary>
+    /// <summary>The time of the last event of any client. The remaining messages were read later.</summary>
     public required long LastMoment { get; init; }
 
     /// <summary>
-    /// An error message if more messages are missing than <see cref="UnseenPops"/> can explain;
-    /// otherwise null.
+    /// An error message if more messages are missing than <see cref="UnseenPops"/> can explain; otherwise null.
     /// </summary>
     public string? Loss
     {

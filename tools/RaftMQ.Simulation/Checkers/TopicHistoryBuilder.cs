@@ -7,9 +7,8 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The history of a topic of the course API: a queue that only gets plain publishes and pops.
-/// Unclear results are decided by the log and by the remaining messages, as in etcd's robustness
-/// tests.
+/// Builds the history of a topic of the course API: a queue with only plain publishes and pops. The log and the remaining
+/// messages resolve unknown results, as in etcd's robustness tests.
 /// </summary>
 internal sealed class TopicHistoryBuilder(string name, History history, Replay replay)
 {
@@ -54,15 +53,16 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
             ],
             UnseenPops = replay.Requests.Count(
                 applied => applied is { Operation: Receive receive, Attempt: null, Deliveries.Count: > 0 }
-                    && receive.Queue.ToString() == name && !_returned.Contains(Text(replay.BodyOf(applied.Deliveries[0].Message)))),
+                    && receive.Queue.ToString() == name
+                    && !_returned.Contains(Text(replay.BodyOf(applied.Deliveries[0].Message)))),
             UnseenPopsBeginAt = _unseenPopsBeginAt,
             LastMoment = history.Operations.Select(LastMomentOf).DefaultIfEmpty(0).Max(),
         };
     }
 
     /// <summary>
-    /// A node returns a message whose client has gone, and other messages may have passed it meanwhile. So these messages are
-    /// left out. The other messages must still behave like a queue.
+    /// The messages that a node returned to the queue because their client had disconnected. Later messages may have overtaken
+    /// them, so the history omits them. All other messages must still be first-in-first-out.
     /// </summary>
     private static HashSet<string> ReturnedMessages(string name, Replay replay)
     {
@@ -128,7 +128,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
     {
         if (operation is { Ending: Ending.Replied, Result.Reply.Refusal: not Refusal.None })
         {
-            // Size and name are checked before the queue is looked for.
+            // The engine checks size and name before it looks up the queue.
             TopicEffect? shown = operation.Result.Reply.Refusal switch
             {
                 Refusal.NoRoute => TopicEffect.SawNoTopic,
@@ -156,7 +156,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         }
     }
 
-    /// <summary>A publish without a reply has happened if a client saw its message.</summary>
+    /// <summary>A publish without a reply took effect if a client saw its message.</summary>
     private bool HasHappened((TopicOperation Publish, bool IsAcknowledged) publish) =>
         publish.IsAcknowledged || _takenAt.ContainsKey(publish.Publish.Value);
 
@@ -195,7 +195,7 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         }
     }
 
-    /// <summary>No client knows that it created the topic, and the log has a creation.</summary>
+    /// <summary>Adds an optional creation if the log creates the topic, but no client received the reply.</summary>
     private void AddUndecidedCreation()
     {
         bool isInLog = replay.Requests.Any(

@@ -5,25 +5,25 @@ namespace RaftMQ.Simulation.Checkers;
 /// <summary>The effect of an operation on a topic, or what it shows about the topic.</summary>
 internal enum TopicEffect
 {
-    /// <summary>It created the topic.</summary>
+    /// <summary>The operation created the topic.</summary>
     Created,
 
-    /// <summary>It added the value.</summary>
+    /// <summary>The operation added the value.</summary>
     Published,
 
-    /// <summary>It took the value.</summary>
+    /// <summary>The operation removed the value.</summary>
     Popped,
 
-    /// <summary>It found the topic empty.</summary>
+    /// <summary>The operation found the topic empty.</summary>
     SawEmpty,
 
-    /// <summary>It found that the topic exists.</summary>
+    /// <summary>The operation found that the topic exists.</summary>
     SawTopic,
 
-    /// <summary>It found that the topic does not exist.</summary>
+    /// <summary>The operation found that the topic does not exist.</summary>
     SawNoTopic,
 
-    /// <summary>The end of the run: exactly these messages remain, in this order.</summary>
+    /// <summary>The final read of the simulation: exactly the remaining messages are in the topic, in order.</summary>
     SawRemaining,
 }
 
@@ -38,28 +38,22 @@ internal sealed class TopicOperation
     /// <summary>The start of the first attempt.</summary>
     public required long BeginsAt { get; init; }
 
-    /// <summary>
-    /// The first end after which a client knew the result; <see cref="long.MaxValue"/> if there is
-    /// none.
-    /// </summary>
+    /// <summary>The earliest time at which a client knew the result; <see cref="long.MaxValue"/> if no client did.</summary>
     public required long EndsAt { get; init; }
 
     /// <summary>
-    /// The search tries publishes with a lower hint first. With the order of the log as the hint, it need not go back in a
+    /// The search tries publishes with a lower hint first. With the log order as the hint, the search never backtracks in a
     /// correct history. A wrong hint costs steps, and never changes the verdict.
     /// </summary>
     public int Hint { get; init; }
 
-    /// <summary>Whether it may also have had no effect.</summary>
+    /// <summary>Whether the operation may have had no effect.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>
-    /// Whether it must have happened although no client knows it: the pop of a message that is gone
-    /// and that no client got.
-    /// </summary>
+    /// <summary>Whether the operation is inferred: the pop of a missing message that no client received.</summary>
     public bool IsUnseen { get; init; }
 
-    /// <summary>The attempt that describes it.</summary>
+    /// <summary>The attempt that represents the operation in error messages.</summary>
     public Operation? Source { get; init; }
 
     public override string ToString() =>

@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The model of one topic. Operations can be applied and undone. It also has a hash of the order of
-/// its messages. The messages are unique, so the hash is a sum over all pairs of neighbours.
+/// The model of one topic, with apply, undo, and a hash of the message order. Messages are unique, so the hash is a sum over all
+/// pairs of neighbours.
 /// </summary>
 /// <param name="capacity">The maximum number of publishes.</param>
 internal sealed class TopicState(int capacity)
@@ -19,9 +19,8 @@ internal sealed class TopicState(int capacity)
     public ReadOnlySpan<int> Values => _values.AsSpan(_first, _end - _first);
 
     /// <summary>Whether an effect is possible in this state.</summary>
-    /// <param name="effect">The effect.</param>
-    /// <param name="value">The number of the message.</param>
-    /// <param name="remaining">The messages that must be there at the end.</param>
+    /// <param name="value">The id of the message.</param>
+    /// <param name="remaining">The messages that must remain at the end.</param>
     public bool Allows(TopicEffect effect, int value, ReadOnlySpan<int> remaining) => effect switch
     {
         TopicEffect.Created or TopicEffect.SawNoTopic => !Exists,
@@ -32,7 +31,7 @@ internal sealed class TopicState(int capacity)
         _ => throw new ArgumentOutOfRangeException(nameof(effect)),
     };
 
-    /// <summary>Applies an effect that is possible.</summary>
+    /// <summary>Applies an effect that <see cref="Allows"/> has accepted.</summary>
     public void Apply(TopicEffect effect, int value)
     {
         switch (effect)

@@ -3,25 +3,21 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// An independent check whose verdict does not depend on log indexes.
-/// For each topic it searches for an order of the
-/// operations that explains what clients saw. Each topic can be checked alone, because
-/// linearizability is local (Herlihy, Wing 1990, theorem 1). The model has no limits: a full topic
-/// proves that the topic exists. The worst case is exponential, so the steps are limited.
+/// An independent check whose verdict does not depend on log indexes. For each topic, the check searches for an order of the
+/// operations that explains what clients saw. Each topic can be checked alone, because linearizability is local (Herlihy, Wing
+/// 1990, theorem 1). The model has no size limits: a refusal by a full topic only proves that the topic exists. The worst case is
+/// exponential, so the number of steps is limited.
 /// </summary>
 /// <remarks>
-/// Wing, Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for
-/// linearizability", 2017; Porcupine (github.com/anishathalye/porcupine).
+/// Wing, Gong, "Testing and verifying concurrent objects", 1993; Lowe, "Testing for linearizability", 2017; Porcupine
+/// (github.com/anishathalye/porcupine).
 /// </remarks>
 internal static class WglCheck
 {
-    /// <summary>The default number of steps of a search; they take some seconds. A step looks at one operation.</summary>
+    /// <summary>The default step limit of a search, which is some seconds of work. A step examines one operation.</summary>
     public const long DefaultBudget = 50_000_000;
 
-    /// <summary>Checks a topic.</summary>
-    /// <param name="topic">The topic.</param>
-    /// <param name="history">Everything that clients saw. Reads of the names show whether the topic
-    /// existed.</param>
+    /// <param name="history">Everything that clients saw. Reads of the queue names show whether the topic existed.</param>
     /// <param name="budget">The maximum number of steps.</param>
     public static WglVerdict Check(TopicHistory topic, History history, long budget) =>
         Check(

@@ -1,9 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Reduces the search. If a message was popped before another one was asked for, then it was
-/// published first, too. Without this rule the search tries wrong orders of publishes and finds out
-/// only hundreds of operations later.
+/// Prunes the search. If the pop of message a ended before the pop of message b began, then a was published before b. Without
+/// this rule the search tries wrong orders of publishes, and notices the mistake only hundreds of operations later.
 /// </summary>
 internal sealed class WglPublishOrder
 {
@@ -15,10 +14,9 @@ internal sealed class WglPublishOrder
     private readonly bool[] _isTaken;
     private int _lowest;
 
-    /// <param name="operations">All operations.</param>
-    /// <param name="values">The numbers of their messages.</param>
+    /// <param name="values">The message id of each operation.</param>
     /// <param name="remaining">The remaining messages, in order.</param>
-    /// <param name="end">The time from which on the remaining messages count as popped.</param>
+    /// <param name="end">The time after which the remaining messages count as popped.</param>
     public WglPublishOrder(TopicOperation[] operations, int[] values, int[] remaining, long end)
     {
         _operations = operations;
@@ -51,7 +49,7 @@ internal sealed class WglPublishOrder
         _isTaken = new bool[operations.Length];
     }
 
-    /// <summary>Whether every message that was published before this one has been added.</summary>
+    /// <summary>Whether all publishes that must precede this operation have been applied.</summary>
     public bool Allows(int operation) =>
         _operations[operation].Effect != TopicEffect.Published || _lowest == _byPopEnd.Length
         || _popEnds[_byPopEnd[_lowest]] >= _popBegins[operation];

@@ -1,14 +1,15 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// A depth-first search. In each state it tries the operations that have started and that the topic
-/// can carry out. It goes back when an operation should have happened and has not. A pair of
-/// "operations done" and "content of the topic" is tried only once (Lowe's memo). Each pair is
-/// stored as a 128-bit hash: among a million pairs, the probability of a collision is 2^-88.
+/// A depth-first search. In each state, the search tries the operations that have started and that the topic can execute. The
+/// search backtracks when an operation has ended without being applied. Each pair of applied operations and topic content is
+/// tried only once (Lowe's memoization). A pair is stored as a 128-bit hash: among a million pairs, the probability of a
+/// collision is 2^-88.
 /// </summary>
 /// <remarks>
-/// Only publishes and creations are choices. Any other operation that has started and is possible is taken at once, because it
-/// can be moved to the front of every valid order: it changes nothing, or it pops the oldest message, which is unique.
+/// Only publishes and creations are choices. Any other operation that has started and is possible is applied at once. Such an
+/// operation can be moved to the front of every valid order, because it changes nothing or pops the oldest message, which is
+/// unique.
 /// </remarks>
 internal sealed class WglSearch
 {
@@ -30,7 +31,6 @@ internal sealed class WglSearch
     private int[] _furthest = [];
     private int[] _furthestValues = [];
 
-    /// <param name="operations">The operations.</param>
     /// <param name="remaining">The remaining messages, in order.</param>
     /// <param name="last">The time of the last event.</param>
     /// <param name="budget">The maximum number of steps.</param>

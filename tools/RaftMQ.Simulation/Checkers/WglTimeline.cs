@@ -1,9 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The starts and ends of the operations in order of time. An operation can be removed from this
-/// list in constant time, and added again in the reverse order (Wing, Gong 1993). An optional
-/// operation has no end.
+/// A linked list of the starts and ends of the operations, in order of time. Operations can be removed in constant time, and
+/// restored in the reverse order (Wing, Gong 1993). An optional operation has no end.
 /// </summary>
 internal sealed class WglTimeline
 {
@@ -12,9 +11,8 @@ internal sealed class WglTimeline
     private readonly bool[] _isOptional;
     private readonly int _head;
 
-    /// <param name="operations">The operations. The last one reads the remaining messages.</param>
-    /// <param name="horizon">The latest end of operations without an end: before the remaining
-    /// messages are read.</param>
+    /// <param name="operations">The operations. The last operation reads the remaining messages.</param>
+    /// <param name="horizon">The end time for operations that never ended: just before the remaining messages are read.</param>
     public WglTimeline(TopicOperation[] operations, long horizon)
     {
         _head = operations.Length * 2;
@@ -42,7 +40,7 @@ internal sealed class WglTimeline
         Link(last, _head);
     }
 
-    /// <summary>How many operations that must have happened are still in the list.</summary>
+    /// <summary>The number of non-optional operations that are still in the list.</summary>
     public int Required { get; private set; }
 
     public int First => _next[_head];

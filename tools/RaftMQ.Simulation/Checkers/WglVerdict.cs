@@ -3,25 +3,21 @@ namespace RaftMQ.Simulation.Checkers;
 /// <summary>The result of the search.</summary>
 public enum WglOutcome
 {
-    /// <summary>There is an order that explains everything.</summary>
+    /// <summary>An order of the operations explains the history.</summary>
     Linearizable,
 
-    /// <summary>There is no such order.</summary>
+    /// <summary>No order of the operations explains the history.</summary>
     NotLinearizable,
 
     /// <summary>
-    /// Not decided, because the steps are used up or the history is invalid. This is not a success.
+    /// Undecided, because the step limit was reached or the history is invalid. Unknown does not count as a success.
     /// </summary>
     Unknown,
 }
 
 /// <summary>The result for one topic.</summary>
-/// <param name="Topic">The topic.</param>
-/// <param name="Outcome">The result of the search.</param>
-/// <param name="Explanation">Why, if it is not linearizable or not decided; otherwise
-/// empty.</param>
-/// <param name="Operations">How many operations there were.</param>
-/// <param name="Publishes">How many of them were publishes. Without any there is nothing to
-/// check.</param>
+/// <param name="Explanation">The reason if the history is not linearizable or the search is undecided; otherwise empty.</param>
+/// <param name="Operations">The number of operations.</param>
+/// <param name="Publishes">The number of publishes. A topic without publishes has nothing to check.</param>
 /// <param name="Steps">How many steps the search took.</param>
 public sealed record WglVerdict(string Topic, WglOutcome Outcome, string Explanation, int Operations, int Publishes, long Steps);

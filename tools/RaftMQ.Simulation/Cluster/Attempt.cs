@@ -12,9 +12,7 @@ internal sealed class Attempt(Operation operation, SimulatedClient client, int n
 
     public int Node { get; } = node;
 
-    /// <summary>
-    /// <see cref="ClientRequest.LeaseEndsMs"/>, if it had not ended when the request was sent.
-    /// </summary>
+    /// <summary><see cref="ClientRequest.LeaseEndsMs"/>, if the lease had not ended when the request was sent.</summary>
     public long? LeaseEndsMs { get; init; }
 
     /// <summary>The last committed index when the request was sent.</summary>
@@ -23,9 +21,9 @@ internal sealed class Attempt(Operation operation, SimulatedClient client, int n
     /// <summary>The leader that the node knew when the request was sent, and its term.</summary>
     public (ServerId Server, Term Term)? LeaderBefore { get; init; }
 
-    /// <summary>Whether the client still waits for the answer.</summary>
+    /// <summary>Whether the client still waits for the response.</summary>
     public bool IsAwaited { get; set; } = true;
 
-    /// <summary>Whether the node has ended it.</summary>
+    /// <summary>Whether the node has completed the request.</summary>
     public bool HasEnded { get; set; }
 }

@@ -5,8 +5,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// What a client does with the messages that it has taken. Mostly it settles them next. It may also
-/// be late, use a receipt twice, or never settle.
+/// Plans how a client settles received messages. Usually the settle is the client's next request. A client may also settle late,
+/// use a receipt twice, or never settle.
 /// </summary>
 internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource random, bool usesKeys)
 {
@@ -22,7 +22,7 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
             DelayMs = outcome == SettleOutcome.Extend ? random.Between(1, 2_000) : null,
         });
 
-    /// <summary>Returns a settle whose time has come, or null.</summary>
+    /// <summary>Returns a settle that is due, or null.</summary>
     public ClientRequest? Next()
     {
         int due = _planned.FindIndex(planned => planned.AtUs <= cluster.Now);
@@ -36,10 +36,9 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
         return request;
     }
 
-    /// <summary>A take got messages. That of a topic is always accepted.</summary>
-    /// <param name="receive">The take.</param>
+    /// <summary>Plans the settles after a receive. A message from the topic is always accepted.</summary>
     /// <param name="messages">At least one message.</param>
-    /// <param name="nowMs">The log time of its node.</param>
+    /// <param name="nowMs">The log time on the client's node.</param>
     public void Plan(in Receive receive, IReadOnlyList<ReceivedMessage> messages, long? nowMs)
     {
         bool mustAccept = receive.Queue == QueueName.Of(RequestMix.Topic) || cluster.Clients.Drain;
@@ -65,7 +64,7 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
             // A timer that extends the lease still runs after the release.
             < 30 => [(0, Of(SettleOutcome.Release)), (0, Of(SettleOutcome.Extend)), (0, Of(SettleOutcome.Accept))],
 
-            // The node takes its answer for lost, although the client has read it.
+            // The node considers its response lost, although the client has read the response.
             < 38 => [(0, Of(SettleOutcome.Unseen)), (random.Between(50, 2_000), Of(SettleOutcome.Accept))],
             _ => [(waitMs, Of(DrawOutcome(random)))],
         };

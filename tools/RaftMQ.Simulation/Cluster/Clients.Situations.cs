@@ -8,7 +8,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>Counts rare situations that show in the replies to clients.</summary>
+/// <summary>Counts rare situations that are visible in the replies to clients.</summary>
 internal sealed partial class Clients
 {
     private readonly Dictionary<string, ulong> _firstDone = [];

@@ -6,7 +6,7 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>All clients of a run, and all their operations.</summary>
+/// <summary>All clients of a simulation, and all their operations.</summary>
 internal sealed partial class Clients
 {
     private readonly SimulatedCluster _cluster;
@@ -32,7 +32,7 @@ internal sealed partial class Clients
     /// <summary>Whether clients send random requests and give up after a while.</summary>
     public bool MayAsk { get; set; } = true;
 
-    /// <summary>Whether clients only empty the queues.</summary>
+    /// <summary>Whether clients only drain the queues.</summary>
     public bool Drain { get; set; }
 
     public bool MayBegin => MayAsk || Drain || Probes.Left > 0;
@@ -49,7 +49,7 @@ internal sealed partial class Clients
         }
     }
 
-    /// <summary>Clients that wait for any other node get no answer.</summary>
+    /// <summary>Abandons the operations that wait for any node outside <paramref name="nodes"/>.</summary>
     public void KeepOnly(IReadOnlyCollection<SimulatedNode> nodes)
     {
         foreach (SimulatedClient client in _clients)
@@ -62,8 +62,7 @@ internal sealed partial class Clients
     }
 
     /// <summary>
-    /// Sends every kind of request to each of these nodes. <see cref="Probe.Leader"/> stands for
-    /// the current leader.
+    /// Sends every kind of request to each of these nodes. <see cref="Probe.Leader"/> stands for the current leader.
     /// </summary>
     public void BeginProbes(IEnumerable<int> nodes)
     {
@@ -88,8 +87,8 @@ internal sealed partial class Clients
     public int NextNumber() => ++_lastNumber;
 
     /// <summary>
-    /// Requires that a process that stopped normally answered every client. Its successor in the
-    /// same process still answers some of them.
+    /// Requires that a process that stopped gracefully responded to every client, except for <paramref name="kept"/> clients. The
+    /// next replica in the same operating system process responds to these clients.
     /// </summary>
     public void RequireResponse(SimulatedNode node, int kept)
     {
@@ -182,9 +181,7 @@ internal sealed partial class Clients
         _cluster.Trace.Record(_cluster.Now, attempt.Node, TraceKind.GiveUp, attempt.Operation.Number, c: attempt.Client.Number);
     }
 
-    /// <summary>
-    /// A process has ended. The clients that waited for it notice that their connection is closed.
-    /// </summary>
+    /// <summary>A process has ended. The clients that waited for the process notice that their connections are closed.</summary>
     public void OnNodeEnded(SimulatedNode node)
     {
         foreach (SimulatedClient client in _clients)

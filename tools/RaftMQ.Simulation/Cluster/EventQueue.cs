@@ -12,13 +12,13 @@ internal enum EventKind : byte
 
     Deliver,
 
-    /// <summary>A node's disk starts all waiting work.</summary>
+    /// <summary>A node's disk starts all queued work.</summary>
     DiskStep,
 
     /// <summary>The disk has finished its work.</summary>
     DiskResult,
 
-    /// <summary>A node connects to another one.</summary>
+    /// <summary>A node connects to another node.</summary>
     Dial,
 
     /// <summary>A node notices that its outgoing connection has ended.</summary>
@@ -29,31 +29,28 @@ internal enum EventKind : byte
 
     Start,
 
-    /// <summary>A client starts an operation, or gives one up.</summary>
+    /// <summary>A client starts or abandons an operation.</summary>
     Client,
 
-    /// <summary>Any other action; it is in <see cref="ScheduledEvent.Subject"/>.</summary>
+    /// <summary>Any other action, stored in <see cref="ScheduledEvent.Subject"/>.</summary>
     Action,
 }
 
-/// <summary>
-/// An event that will happen at a certain time. It is a value, so that the hot path does not
-/// allocate.
-/// </summary>
+/// <summary>An event that will happen at a certain time. A struct, so that the hot path does not allocate.</summary>
 /// <param name="At">The simulated time, in microseconds.</param>
-/// <param name="Kind">The kind.</param>
 /// <param name="Node">The node, or for <see cref="EventKind.Client"/> the client.</param>
-/// <param name="Other">The other node, if there is one.</param>
-/// <param name="ProcessNumber">The process of the node, or the action of the client, that the event
-/// is for. Others ignore it.</param>
-/// <param name="OtherProcess">The process of the other node, if there is one.</param>
+/// <param name="Other">The other node, if any.</param>
+/// <param name="ProcessNumber">
+/// The process of the node, or the action of the client, that the event is for. Later processes and actions ignore the event.
+/// </param>
+/// <param name="OtherProcess">The process of the other node, if any.</param>
 /// <param name="Subject">A message or an action.</param>
 internal readonly record struct ScheduledEvent(
     long At, EventKind Kind, int Node, int Other, ulong ProcessNumber, ulong OtherProcess, [property: MaybeNull] object Subject);
 
 /// <summary>
-/// Events in order of time, and events of the same time in the order in which they were added. It
-/// is a binary heap of small keys, so that the events themselves are not moved.
+/// Events in order of time; events with the same time are in insertion order. The binary heap holds small keys, so that the
+/// events themselves are not moved.
 /// </summary>
 internal sealed class EventQueue
 {

@@ -9,16 +9,16 @@ namespace RaftMQ.Simulation.Cluster;
 /// <summary>The ways in which a few small requests can cause much work or need much memory.</summary>
 internal enum HostileShape
 {
-    /// <summary>One exchange leads to many queues.</summary>
+    /// <summary>One exchange routes to many queues.</summary>
     FanOut,
 
-    /// <summary>Many exchanges lead to each other in a circle, and each leads to a queue.</summary>
+    /// <summary>Many exchanges are bound in a cycle, and each exchange also routes to a queue.</summary>
     Chain,
 
-    /// <summary>Layers of queues. Each queue gives its messages up at once, to all queues of the next layer.</summary>
+    /// <summary>Layers of queues. Each queue dead-letters its messages at once, to all queues of the next layer.</summary>
     DeadLetterLayers,
 
-    /// <summary>Such layers, and the last one leads to the first.</summary>
+    /// <summary>Like <see cref="DeadLetterLayers"/>, but the last layer dead-letters to the first layer.</summary>
     DeadLetterCycle,
 
     /// <summary>Many bindings with many arguments, all of which must be compared.</summary>
@@ -29,8 +29,9 @@ internal enum HostileShape
 }
 
 /// <summary>
-/// A random hostile topology in one virtual host, and messages for it. The tests of the engine use large ones, and the simulator
-/// small ones. The messages may be delayed, and may have ids and long routing keys that never repeat.
+/// A random hostile topology in one virtual host, and messages to publish into the topology. The engine tests use large
+/// topologies; the simulator uses small topologies. Messages may be delayed, and may have ids and long routing keys that never
+/// repeat.
 /// </summary>
 internal sealed class HostileTopology
 {
@@ -45,10 +46,8 @@ internal sealed class HostileTopology
     private readonly ReadOnlyMemory<byte> _properties;
     private int _published;
 
-    /// <param name="random">Decides the details.</param>
-    /// <param name="shape">The kind of topology.</param>
-    /// <param name="size">About how many queues or bindings it has, at least 4.</param>
-    /// <param name="host">The number of the virtual host.</param>
+    /// <param name="size">The approximate number of queues or bindings, at least 4.</param>
+    /// <param name="host">The id of the virtual host.</param>
     public HostileTopology(RandomSource random, HostileShape shape, int size, uint host)
     {
         (_random, _host, Shape) = (random, host, shape);
@@ -76,7 +75,7 @@ internal sealed class HostileTopology
 
     public HostileShape Shape { get; }
 
-    /// <summary>What builds the topology, in order. Each may be repeated.</summary>
+    /// <summary>The operations that build the topology, in order. Each operation is idempotent.</summary>
     public IReadOnlyList<IOperation> Declarations => _declarations;
 
     public IEnumerable<QueueName> Queues => _declarations.OfType<DeclareQueue>().Select(declare => declare.Queue);

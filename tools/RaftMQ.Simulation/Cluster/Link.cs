@@ -3,51 +3,45 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// One direction between two nodes, as the sender sees it: its outgoing connection, and what the
-/// network does to its messages.
+/// One direction between two nodes, as the sender sees it: the outgoing connection, and the network faults on the way.
 /// </summary>
 internal sealed class Link
 {
-    /// <summary>
-    /// The first wait after a refused connection, in microseconds. It is doubled each time.
-    /// </summary>
+    /// <summary>The first backoff after a refused connection, in microseconds. The backoff doubles with each refusal.</summary>
     public const long FirstRedialUs = 20_000;
 
-    /// <summary>The longest such wait, in microseconds.</summary>
+    /// <summary>The longest backoff, in microseconds.</summary>
     public const long LongestRedialUs = 500_000;
 
-    /// <summary>
-    /// The receiver's process that the connection leads to; 0 if there is no connection.
-    /// </summary>
+    /// <summary>The receiver's process at the other end of the connection; 0 if there is no connection.</summary>
     public ulong ConnectedProcess { get; set; }
 
     /// <summary>The server that introduced itself on the connection.</summary>
     public ServerId Peer { get; set; }
 
-    /// <summary>The server to which the sender's replica believes to be linked.</summary>
+    /// <summary>The server that was reported as connected to the sender's replica, or null.</summary>
     public ServerId? ReportedUp { get; set; }
 
     /// <summary>Whether the next attempt to connect is scheduled.</summary>
     public bool DialIsDue { get; set; }
 
-    /// <summary>The wait after the next refused connection, in microseconds.</summary>
+    /// <summary>The backoff after the next refused connection, in microseconds.</summary>
     public long RedialUs { get; set; } = FirstRedialUs;
 
     /// <summary>
-    /// Messages of the sender's processes up to this one are lost, because the receiver has closed
-    /// the connection.
+    /// Messages from the sender's processes up to this process id are lost, because the receiver has closed the connection.
     /// </summary>
     public ulong ClosedProcess { get; set; }
 
     /// <summary>
-    /// When the last message so far arrives. Without reordering, later messages arrive later.
+    /// The latest arrival time of all messages sent so far. Without reordering, no later message arrives earlier.
     /// </summary>
     public long LastArrivalAt { get; set; }
 
-    /// <summary>Until then nothing arrives. Then all waiting messages arrive.</summary>
+    /// <summary>No message arrives before this time. Then all queued messages arrive.</summary>
     public long StalledUntil { get; set; }
 
-    /// <summary>What is added to the delay of each message, in microseconds.</summary>
+    /// <summary>An extra delay for each message, in microseconds.</summary>
     public long ExtraDelayUs { get; set; }
 
     /// <summary>How many faults cut this direction now.</summary>
@@ -61,7 +55,7 @@ internal sealed class Link
         Peer = default;
     }
 
-    /// <summary>The sender's process has ended.</summary>
+    /// <summary>Resets the link, because the sender's process has ended.</summary>
     public void Forget()
     {
         Disconnect();

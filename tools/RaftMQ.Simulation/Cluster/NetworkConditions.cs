@@ -1,6 +1,6 @@
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>What the network does to messages.</summary>
+/// <summary>The delays, losses and duplicates of the network.</summary>
 internal sealed record NetworkConditions
 {
     /// <summary>Two healthy nodes at the same switch.</summary>
@@ -9,20 +9,17 @@ internal sealed record NetworkConditions
     /// <summary>The minimum delay of a message, in microseconds.</summary>
     public required long MinDelayUs { get; init; }
 
-    /// <summary>
-    /// The mean of an exponentially distributed delay that is added, in microseconds.
-    /// </summary>
+    /// <summary>The mean of an additional, exponentially distributed delay, in microseconds.</summary>
     public required long MeanDelayUs { get; init; }
 
-    /// <summary>Whether a later message can overtake an earlier one.</summary>
+    /// <summary>Whether a message can overtake an earlier message.</summary>
     public bool Reorders { get; init; }
 
     /// <summary>How many messages in a million are lost.</summary>
     public int LossPerMillion { get; init; }
 
     /// <summary>
-    /// How many messages in a million are refused, because the queue of the link is full. The
-    /// sender knows it.
+    /// How many messages in a million are refused, because the queue of the link is full. The sender sees the refusal.
     /// </summary>
     public int RefusedPerMillion { get; init; }
 

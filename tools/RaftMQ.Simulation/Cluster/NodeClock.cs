@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The two clocks of a machine. The monotonic clock has its own rate and continues while a process
-/// is paused. The wall clock is wrong, drifts and jumps.
+/// The two clocks of a machine. The monotonic clock has its own rate and continues while a process is paused. The wall clock is
+/// wrong, drifts and jumps.
 /// </summary>
 internal sealed class NodeClock(RandomSource random)
 {
@@ -17,7 +17,7 @@ internal sealed class NodeClock(RandomSource random)
     /// <summary>The current error of the wall clock.</summary>
     public long WallOffsetMs { get; set; }
 
-    /// <summary>How fast this error grows.</summary>
+    /// <summary>The drift of the wall clock, in parts per million.</summary>
     public long WallDriftPerMillion { get; set; }
 
     /// <summary>The maximum random difference between two readings of the wall clock.</summary>

@@ -3,10 +3,9 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>A request that a node must answer.</summary>
+/// <summary>A request to which a node must respond.</summary>
 /// <param name="Node">The node, or <see cref="Leader"/>.</param>
-/// <param name="Draw">Returns the request. Every attempt has a new one, so that no message is
-/// published twice.</param>
+/// <param name="Draw">Returns the request. Every attempt has a new request, so that no message is published twice.</param>
 internal sealed record Probe(int Node, Func<ClientRequest> Draw)
 {
     /// <summary>The node that leads when the request is sent.</summary>
@@ -14,14 +13,13 @@ internal sealed record Probe(int Node, Func<ClientRequest> Draw)
 }
 
 /// <summary>
-/// Requests that must get a reply of the queues. If one is refused or its result is unknown, it is
-/// sent again.
+/// Requests that must get a reply from the queues. A probe is retried if it is refused or its result is unknown.
 /// </summary>
 internal sealed class Probes
 {
     private readonly Queue<Probe> _waiting = new();
 
-    /// <summary>How many have no reply yet.</summary>
+    /// <summary>The number of probes without a reply.</summary>
     public int Left { get; private set; }
 
     public void Add(Probe probe)

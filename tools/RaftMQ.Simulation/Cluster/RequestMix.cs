@@ -11,22 +11,17 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Chooses the requests of clients. Most of them publish, take or settle messages. Some name a
-/// queue that does not exist, an invalid name, or a body that is too large.
+/// Chooses the requests of clients. Most requests publish, receive or settle messages. Some requests have a queue that does not
+/// exist, an invalid name, or a body that is too large.
 /// </summary>
 internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 {
-    /// <summary>
-    /// The queue that only gets plain publishes and pops, like a topic of the course API.
-    /// </summary>
+    /// <summary>The queue that only gets plain publishes and pops, like a topic of the course API.</summary>
     public const string Topic = "t";
 
     private const int PopLeaseMs = 5_000;
 
-    /// <summary>
-    /// Each name is the beginning of the next, so that the same bytes can be another queue and
-    /// another body.
-    /// </summary>
+    /// <summary>The names share a prefix, so that the same bytes can be split into a different queue name and body.</summary>
     private static readonly string[] _allQueues = [Topic, "tm", "tü", "t2"];
     private static readonly QueueName _topic = QueueName.Of(Topic);
     private static readonly QueueName _nowhere = QueueName.Of("nowhere");
@@ -43,7 +38,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25),
         hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40));
 
-    /// <summary>Return requests of all kinds that a working cluster can carry out.</summary>
+    /// <summary>Factories for requests of all kinds that a working cluster can execute.</summary>
     public IReadOnlyList<Func<ClientRequest>> Probes =>
     [
         () => ClientRequest.Of(new DeclareQueue(_topic, QueueSettings.Default) { MustBeNew = true }),
@@ -59,7 +54,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
     /// <summary>Returns a new request.</summary>
     /// <param name="random">The random numbers of the client.</param>
-    /// <param name="keyed">Whether it gets a request key.</param>
+    /// <param name="keyed">Whether the request has a key.</param>
     public ClientRequest Draw(RandomSource random, bool keyed)
     {
         if (_hostile is not null && random.Percent(25))
@@ -106,21 +101,19 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Returns any queue but the topic. The checks tell queues apart by their names alone, so the
-    /// name of a queue in another virtual host has the number of that host.
+    /// Returns any queue but the topic. The checks identify queues by name alone, so the name of a queue in another virtual host
+    /// contains the id of this virtual host.
     /// </summary>
     public QueueName DrawWorkQueue(RandomSource random) => random.Below(100) switch
     {
         < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
-        // The newest queue is often the temporary one of a session.
+        // The newest queue is often the temporary queue of a session.
         >= 90 when Reference?.State.Queues.InOrder is [.., var newest] && newest.Name != _topic => newest.Name,
         _ => QueueName.Of(_queues[1 + random.Below(_queues.Length - 1)]),
     };
 
-    /// <summary>
-    /// Returns a request that brings the queues nearer to being empty; null if only time can.
-    /// </summary>
+    /// <summary>Returns a request that helps to drain the queues; null if the client can only wait.</summary>
     public ClientRequest? DrawRemaining(RandomSource random)
     {
         cluster.Model.Cluster?.Reference.CatchUp();
@@ -143,10 +136,10 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 .Select(message => new Receipt(message.Position, message.Message.DeliveryCount)),
         ];
 
-        // A redriven message could expire and be parked again before a client gets it.
+        // A redriven message could expire and be parked again before a client receives the message.
         bool parksAgain = queue is { Parked: > 0, Settings: { TimeToLiveMs: not null, DeadLetters: not null } };
 
-        // A redrive leaves a message parked if the queue would drop it.
+        // A redrive leaves a message parked if the queue would drop the message.
         bool staysParked = queue is { Parked: > 0, Settings: { Overflow: not QueueOverflow.Reject, MaxMessages: 0 } };
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Id, ofConsumers)
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
@@ -164,7 +157,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             : null;
     }
 
-    /// <summary>A worker accepts its input and publishes its output, both or none.</summary>
+    /// <summary>A transaction in which a worker accepts its input and publishes its output atomically.</summary>
     public ClientRequest Replace(RandomSource random, bool keyed, uint queue, Receipt[] receipts)
     {
         Publish[] outputs = [.. Enumerable.Range(0, random.Below(3)).Select(_ =>
@@ -180,7 +173,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             random, random.OneOf<HostileShape>(Enum.GetValues<HostileShape>()), (int)random.Between(4, 6), host: 0)
         : null;
 
-    /// <summary>Publishes that are sent and confirmed together, as those of an AMQP channel.</summary>
+    /// <summary>Publishes that are sent and confirmed together, as on an AMQP channel.</summary>
     private static ClientRequest ListOf(RandomSource random, Func<Publish> next)
     {
         var list = new RequestList();
@@ -192,7 +185,9 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         return new ClientRequest(QueueRequest.Of(list));
     }
 
-    /// <summary>First the declarations, then mostly messages. A declaration may fail, so all are repeated.</summary>
+    /// <summary>
+    /// First the declarations, then mostly publishes. A declaration may fail, so all declarations are repeated.
+    /// </summary>
     private ClientRequest DrawHostileRequest(RandomSource random, HostileTopology hostile) => random.Below(100) switch
     {
         var kind when kind < 30 || _declarations < hostile.Declarations.Count =>
@@ -201,11 +196,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         _ => ClientRequest.Of(new PurgeQueue(random.OneOf<QueueName>([.. hostile.Queues]))),
     };
 
-    /// <summary>Dead letters may wait for memory that only they occupy.</summary>
+    /// <summary>Dead letters can block themselves: they may wait for the memory that they occupy.</summary>
     private bool HasDeadLetters(QueueInfo queue) =>
         Reference!.State.Queues.Find(queue.Id)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };
 
-    /// <summary>A publish that passes full queues, and may have further routing keys and a high priority.</summary>
+    /// <summary>A publish that skips full queues, and may have extra routing keys and a high priority.</summary>
     private Publish AsOfAmqp(RandomSource random, Publish publish)
     {
         if (!Topology.HasTypes)

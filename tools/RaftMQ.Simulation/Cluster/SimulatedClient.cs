@@ -9,10 +9,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A client with one operation at a time. It may give up, repeat its request at another node with
-/// the same key, repeat an old request, or use the key of another request. It settles the messages
-/// that it gets, or it dies with them. After an unknown result it gets a new number, like a client
-/// process that must not use its name again.
+/// A client with one operation at a time. The client may give up, retry at another node with the same key, resend an old request,
+/// or use the key of another request. The client settles the messages that it receives, or dies while holding them. After an
+/// unknown result the client gets a new id, like a client process that must not reuse its name.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -54,22 +53,22 @@ internal sealed class SimulatedClient
         Number = -id;
     }
 
-    /// <summary>The number of the client. It changes after every unknown result.</summary>
+    /// <summary>The client id, which changes after every unknown result.</summary>
     public int Number { get; private set; }
 
     public bool IsWaiting => _underWay is not null;
 
-    /// <summary>The node that it waits for; 0 if it does not wait.</summary>
+    /// <summary>The node that the client waits for; 0 if the client is not waiting.</summary>
     public int WaitsFor => _underWay?.Node ?? 0;
 
-    /// <summary>What to send to a node when the client has gone.</summary>
+    /// <summary>The input to send to a node when the client disconnects.</summary>
     private sealed record PendingGone(SimulatedNode Node, ulong ProcessNumber, ReplicaInput Gone);
 
     public long Think() => 100 + _random.Exponential(_cluster.Clients.Drain ? 300 : _plan.ThinkUs);
 
     public void ScheduleAction(long wait) => _cluster.Schedule.Add(_cluster.Now + wait, EventKind.Client, _id, process: ++_turn);
 
-    /// <summary>Starts an operation or gives one up.</summary>
+    /// <summary>Starts a new operation, or abandons the current operation.</summary>
     public void Act(in ScheduledEvent due)
     {
         if (due.ProcessNumber != _turn)
@@ -129,7 +128,7 @@ internal sealed class SimulatedClient
         ScheduleAction(ending == Ending.Replied ? Think() : 5 * Think());
     }
 
-    /// <summary>A process has ended, and with it the connection.</summary>
+    /// <summary>A process has ended, so its connections are closed.</summary>
     public void OnNodeEnded(int node)
     {
         if (_underWay?.Node == node)
@@ -140,14 +139,14 @@ internal sealed class SimulatedClient
         _node = _node == node ? 0 : _node;
     }
 
-    /// <summary>The client gives up its operation without a result.</summary>
+    /// <summary>Abandons the current operation without a result.</summary>
     public void LeaveOpen()
     {
         _cluster.Clients.Abandon(_underWay!);
         OnEnded(Ending.Open);
     }
 
-    /// <summary>Forgets the planned request, and helps with the next phase.</summary>
+    /// <summary>Drops the planned request, so that the client joins the next phase.</summary>
     public void StartOver()
     {
         if (!IsWaiting)
@@ -227,7 +226,7 @@ internal sealed class SimulatedClient
 
         if (_misbehaves && _random.Percent(3))
         {
-            // With a new number, because all requests of one client with the same key are the same.
+            // Use a new client id, because one client never sends different requests with the same key.
             Rename();
             return _cluster.Clients.Requests.DrawWithUsedKey(_random) ?? _cluster.Clients.Requests.Draw(_random, _usesKeys);
         }
@@ -235,9 +234,7 @@ internal sealed class SimulatedClient
         return _cluster.Clients.Requests.Draw(_random, _usesKeys);
     }
 
-    /// <summary>
-    /// Some clients also have a consumer. Its requests go to the node of its session.
-    /// </summary>
+    /// <summary>Some clients also have a consumer. The consumer's requests go to the node of the session.</summary>
     private ClientRequest? NextOfSession()
     {
         if (_session is { IsOpen: true } session)
@@ -280,10 +277,7 @@ internal sealed class SimulatedClient
         _pending = new PendingGone(node, node.ProcessNumber, gone);
     }
 
-    /// <summary>
-    /// The client has waited long enough. Some clients close their connection, so that the node
-    /// notices.
-    /// </summary>
+    /// <summary>The client times out. Some clients close their connection, so that the node notices.</summary>
     private void GiveUp()
     {
         if (_pending is { } pending && pending.Node.ProcessNumber == pending.ProcessNumber && _random.Percent(70))
@@ -295,9 +289,9 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// Remembers a request in order to repeat it later. If keys expire soon, the repetition counts
-    /// as a new request. A message must not be published twice, because that would confuse the
-    /// checks. A topic may be created again, and another message may be received.
+    /// Remembers a request to resend later. If keys expire soon, the resent request counts as new. Then publishes are not
+    /// remembered, because a message that is published twice would confuse the checks. Creating a topic again or receiving
+    /// another message is harmless.
     /// </summary>
     private void Remember(ClientRequest request, bool isDone)
     {

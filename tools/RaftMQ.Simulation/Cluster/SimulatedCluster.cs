@@ -8,8 +8,7 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A cluster with its clients, network and disks in one thread. It handles the next scheduled event
-/// and schedules the events that follow from it.
+/// A cluster with its clients, network and disks in one thread. Handling one scheduled event schedules the events that follow.
 /// </summary>
 internal sealed class SimulatedCluster
 {
@@ -53,12 +52,10 @@ internal sealed class SimulatedCluster
     /// <summary>The simulated time, in microseconds.</summary>
     public long Now { get; private set; }
 
-    /// <summary>
-    /// The number of handled inputs without ticks: messages, finished disk work, client requests.
-    /// </summary>
+    /// <summary>The number of handled inputs: messages, finished disk work and client requests, but not ticks.</summary>
     public long Events { get; set; }
 
-    /// <summary>How often a node became the leader of a newer term than all leaders before it.</summary>
+    /// <summary>How often a node became the leader of a term higher than the terms of all earlier leaders.</summary>
     public int LeaderChanges { get; set; }
 
     /// <summary>The node that leads the latest term, or null.</summary>
@@ -74,12 +71,10 @@ internal sealed class SimulatedCluster
     /// <summary>Schedules an action for a time.</summary>
     public void At(long time, Action action) => Schedule.Add(Math.Max(time, Now), EventKind.Action, 0, subject: action);
 
-    /// <summary>Schedules an action for when so many events have happened.</summary>
+    /// <summary>Schedules an action for when <see cref="Events"/> reaches a count.</summary>
     public void WhenEvents(long events, Action action) => _whenEvents.Enqueue(action, (events, _ordered++));
 
-    /// <summary>
-    /// Handles events until a condition is true, the time is over, or a check has failed.
-    /// </summary>
+    /// <summary>Handles events until a condition is true, the timeout expires, or a check fails.</summary>
     /// <returns>Whether the condition became true.</returns>
     public bool Run(Func<bool> until, long atMostUs)
     {
@@ -152,7 +147,7 @@ internal sealed class SimulatedCluster
     }
 }
 
-/// <summary>The nodes, with their ids from 1.</summary>
+/// <summary>The nodes, indexed by id. Ids start at 1.</summary>
 internal sealed class NodeList(SimulatedNode[] nodes) : IEnumerable<SimulatedNode>
 {
     public int Count => nodes.Length;

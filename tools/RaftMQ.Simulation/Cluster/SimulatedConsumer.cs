@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>A subscribed consumer. The replica gives it messages as it does for AMQP.</summary>
+/// <summary>A subscribed consumer. The replica delivers messages to this consumer as to an AMQP consumer.</summary>
 internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox outbox) : IDeliveryTarget
 {
     private readonly List<Delivery> _received = [];
@@ -16,7 +16,7 @@ internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox o
 
     public bool HasSubscribed { get; private set; }
 
-    /// <summary>Why the replica has ended it, if it has.</summary>
+    /// <summary>Why the replica ended the subscription; null if the subscription has not ended.</summary>
     public SubscriptionEnd? End { get; private set; }
 
     public void OnSubscribed() => HasSubscribed = true;
@@ -30,11 +30,10 @@ internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox o
     public void OnEnded(SubscriptionEnd end) => End = end;
 
     /// <summary>
-    /// It got what the committed log gives it, once and in order (I16). It may miss messages only
-    /// if it was told that it is lost.
+    /// Requires that the consumer received its deliveries of the committed log, once and in order (I16). Deliveries may be
+    /// missing only if the consumer was told that its subscription is lost.
     /// </summary>
-    /// <param name="cluster">The simulated cluster.</param>
-    /// <param name="applied">The last entry that its node has applied.</param>
+    /// <param name="applied">The last entry that the consumer's node has applied.</param>
     public void RequireDeliveries(SimulatedCluster cluster, ulong applied)
     {
         cluster.Findings.Checks++;

@@ -3,14 +3,11 @@ using RaftMQ.Replica.Disk;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The thread of a disk worker, like <c>DiskThread</c> in production. It takes all work that waits,
-/// does it at once, and delivers the answers after the time that a disk needs.
+/// The thread of a disk worker, like <c>DiskThread</c> in production. The thread executes all queued work at once, and delivers
+/// the results after the simulated disk latency.
 /// </summary>
-/// <param name="process">The process.</param>
-/// <param name="cluster">The simulated cluster.</param>
 /// <param name="random">The random numbers of the node.</param>
-/// <param name="worker">The disk worker.</param>
-/// <param name="number">The number of the thread in its process.</param>
+/// <param name="number">The id of the thread in its process.</param>
 internal sealed class SimulatedDiskThread(
     SimulatedProcess process,
     SimulatedCluster cluster,
@@ -33,16 +30,16 @@ internal sealed class SimulatedDiskThread(
     private bool _wakesForWork;
     private long _nextTickAt;
 
-    /// <summary>The work that was taken last.</summary>
+    /// <summary>The work of the last step.</summary>
     public List<DiskWork> Taken { get; } = [];
 
-    /// <summary>The answers to it, which are not all delivered yet.</summary>
+    /// <summary>The results of the last step, until all of them are delivered.</summary>
     public IReadOnlyList<DiskResult> Results => _results;
 
-    /// <summary>When the thread last had work, in microseconds of virtual time.</summary>
+    /// <summary>When the thread last had work, in microseconds of simulated time.</summary>
     public long RestsSince { get; private set; }
 
-    /// <summary>Whether the thread does nothing and has nothing to do.</summary>
+    /// <summary>Whether the thread has no running and no queued work.</summary>
     public bool IsIdle => !_isBusy && _waiting.Count == 0;
 
     public void Post(DiskWork work)
@@ -66,10 +63,7 @@ internal sealed class SimulatedDiskThread(
         }
     }
 
-    /// <summary>
-    /// The disk is healthy again. Work that waits or is being done takes no longer than on a
-    /// healthy disk.
-    /// </summary>
+    /// <summary>The disk is healthy again. Queued and running work takes no longer than on a healthy disk.</summary>
     public void ShortenLatency()
     {
         if (_isBusy)
@@ -82,10 +76,10 @@ internal sealed class SimulatedDiskThread(
         }
     }
 
-    /// <summary>Whether an event is still valid: nothing else was planned since.</summary>
+    /// <summary>Whether an event is still valid: the thread has scheduled no newer event.</summary>
     public bool IsNext(in ScheduledEvent due) => due.OtherProcess == _nextEvent;
 
-    /// <summary>Does the work that waits.</summary>
+    /// <summary>Executes the queued work.</summary>
     public void Run()
     {
         _wakesForWork = false;
@@ -113,9 +107,7 @@ internal sealed class SimulatedDiskThread(
         ResponseIn(count == 0 ? 50 : 20 + random.Exponential(_node.SyncUs));
     }
 
-    /// <summary>
-    /// Delivers the answers in order. Other threads may run between two of them, as in production.
-    /// </summary>
+    /// <summary>Delivers the results in order. Other threads may run between two results, as in production.</summary>
     /// <param name="other">The thread of the other worker.</param>
     public void Complete(SimulatedDiskThread other)
     {
@@ -159,7 +151,7 @@ internal sealed class SimulatedDiskThread(
     }
 
     /// <summary>
-    /// The thread wakes up a little after it gets work. What has arrived by then is done together.
+    /// The thread wakes up shortly after work is posted. All work that has arrived by then is executed together.
     /// </summary>
     private void WakeForWork()
     {

@@ -6,12 +6,12 @@ using RaftMQ.Storage;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The two disk threads of a process, one for the log and one for everything else. They run in any
-/// order, as in production.
+/// The two disk threads of a process, one for the log and one for everything else. The threads interleave in any order, as in
+/// production.
 /// </summary>
 internal sealed class SimulatedDiskThreads : IDisposable
 {
-    /// <summary>After this time without work, production has marked its log as synced.</summary>
+    /// <summary>After this idle time, the production code has marked its log as synced.</summary>
     private const long RestUs = 3 * SimulatedDiskThread.TickUs;
 
     private readonly SimulatedProcess _process;
@@ -37,9 +37,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
         _diskThread = new SimulatedDiskThread(process, cluster, random, _diskWorker, number: 1);
     }
 
-    /// <summary>
-    /// Whether the log has been idle for so long that its end is marked as synced.
-    /// </summary>
+    /// <summary>Whether the log has been idle for so long that its end is marked as synced.</summary>
     public bool LogIsIdle => !_process.IsPaused && _logThread.IsIdle && _cluster.Now - _logThread.RestsSince > RestUs;
 
     public void Post(DiskWork work) => (work is LogWrite ? _logThread : _diskThread).Post(work);
@@ -90,8 +88,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             ObserveLog(thread);
             if (_logWorker.Syncs > syncs)
             {
-                // Only after writes. A sync mark may follow later, and is not part of what it
-                // marks.
+                // Only after writes. A sync mark may follow later, and is not part of the data that it marks.
                 node.Disk.RecordLogEnd(_folder.Log.Writer.BytesLeft);
             }
         }

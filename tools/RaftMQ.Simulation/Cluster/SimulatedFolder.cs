@@ -8,24 +8,21 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The data folder on the disk of a node, and the identity in it. A folder can be emptied or set
-/// aside, and then the next process is a new incarnation.
+/// The data folder on the disk of a node, and the identity in the folder. After the folder is emptied or set aside, the next
+/// process is a new incarnation.
 /// </summary>
 internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster cluster, RandomSource ids)
 {
     private readonly Plan _plan = cluster.Plan;
     private bool _wasInterrupted;
 
-    /// <summary>
-    /// Whether the folder is empty and has had no process yet. Then the next process is a new
-    /// incarnation.
-    /// </summary>
+    /// <summary>Whether the folder is empty and has had no process yet. Then the next process is a new incarnation.</summary>
     public bool IsNew { get; private set; } = true;
 
     /// <summary>The identity of the last process.</summary>
     public ServerIdentity LastIdentity { get; private set; }
 
-    /// <summary>Whether the next process will have the same identity as the last one.</summary>
+    /// <summary>Whether the next process will have the same identity as the last process.</summary>
     public bool KeepsIdentity =>
         !IsNew && !DataFolder.IsBeingSetAside(node.Disk) && node.Disk.List().Contains(SimulatedDisk.IdentityName);
 
@@ -34,8 +31,8 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     public ReplicaFolder Open()
     {
-        // With an empty disk, the only initial node would create a second cluster. So the operator
-        // tells it which cluster to join (`serve --join`).
+        // With an empty disk, the only initial node would create a second cluster. So the operator tells the node which cluster
+        // to join (`serve --join`).
         ClusterId joins = node.LostItsDisk && _plan.InitialNodes == 1 ? cluster.Model.Cluster!.Name : ClusterId.None;
         ReplicaFolder folder = ReplicaFolder.Open(
             node.Disk, new NodeId((uint)node.Id), _plan.Wal, DrawId, null, joins, node.Program.Understands);
@@ -44,7 +41,7 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
         return folder;
     }
 
-    /// <summary>The folder was opened, and the reference model has checked it.</summary>
+    /// <summary>The folder was opened and has passed the checks of the reference model.</summary>
     public void OnOpened(ReplicaFolder folder)
     {
         (LastIdentity, IsNew) = (folder.Identity, false);
@@ -53,13 +50,13 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     public void OnProcessEnded(ServerIdentity identity) => LastIdentity = identity;
 
-    /// <summary>There is an empty disk in the node.</summary>
+    /// <summary>The node has a new, empty disk.</summary>
     public void OnDiskReplaced() => IsNew = true;
 
     /// <summary>Empties the folder. A damaged folder is set aside.</summary>
     /// <param name="damage">The damage; null to delete everything.</param>
-    /// <param name="refusal">Why the folder must stay as it is, or null.</param>
-    /// <returns>False if a crash or the disk interrupted it. The next start continues.</returns>
+    /// <param name="refusal">Why the folder must stay unchanged, or null.</param>
+    /// <returns>False after a crash or a disk failure. The next start finishes the work.</returns>
     public bool TryEmpty(StorageDamagedException? damage, out string? refusal)
     {
         refusal = null;

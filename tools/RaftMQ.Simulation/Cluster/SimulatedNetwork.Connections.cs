@@ -5,18 +5,16 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Connections and links, as in the real transport. A link is up when both nodes have connected to
-/// each other. It is down when the other process has ended, its last message has arrived, and a new
-/// connection was refused. A link stays up while the network silently drops all messages.
+/// Connections and links, as in the real transport. A link is up when both nodes have connected to each other. It is down when
+/// the other process has ended, its last message has arrived, and a new connection was refused. A link stays up while the network
+/// silently drops all messages.
 /// </summary>
 internal sealed partial class SimulatedNetwork
 {
-    /// <summary>
-    /// How long a node waits for the last messages of an ended connection. Later messages are lost.
-    /// </summary>
+    /// <summary>How long a node waits for the last messages of a closed connection. Later messages are lost.</summary>
     private const long DrainUs = 500_000;
 
-    /// <summary>The wait after a connection was refused for a lasting reason.</summary>
+    /// <summary>The backoff after a connection was refused for a permanent reason.</summary>
     private const long RefusedRedialUs = 1_000_000;
 
     /// <summary>How long an idle connection to a vanished process stays open.</summary>
@@ -30,10 +28,7 @@ internal sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>
-    /// The peers of a node have changed. The node connects to new peers and closes the links to the
-    /// others.
-    /// </summary>
+    /// <summary>The peers of a node have changed. The node connects to new peers and closes its links to former peers.</summary>
     public void SetPeers(SimulatedNode node)
     {
         for (int other = 1; other <= _nodes; other++)
@@ -77,16 +72,14 @@ internal sealed partial class SimulatedNetwork
             Link theirs = this[other, node.Id];
             if (theirs.ConnectedProcess == node.ProcessNumber)
             {
-                // If the link is cut, only the other node's keep-alive notices the end.
+                // If the link is cut, only the other node's keep-alive detects that the process has ended.
                 long wait = this[node.Id, other].IsCut ? KeepAliveUs : _random.Between(50, 1_000);
                 LoseIn(wait, other, node.Id, node.ProcessNumber);
             }
         }
     }
 
-    /// <summary>
-    /// A node has joined a cluster, so its connections to members of other clusters end.
-    /// </summary>
+    /// <summary>A node has joined a cluster, so its connections to members of other clusters end.</summary>
     public void Identify(SimulatedNode node)
     {
         for (int other = 1; other <= _nodes; other++)
@@ -200,7 +193,7 @@ internal sealed partial class SimulatedNetwork
         {
             if (link.ConnectedProcess != peer.ProcessNumber)
             {
-                // A connection from a new process shows that the connection to the old one is dead.
+                // A connection from a new process shows that the connection to the old process is dead.
                 link.Disconnect();
                 DialIn(node.Id, peer.Id, _random.Between(10, 500));
             }
@@ -224,10 +217,7 @@ internal sealed partial class SimulatedNetwork
         node.Post(new LinkDownInput(server));
     }
 
-    /// <summary>
-    /// Two nodes introduce themselves to each other. A node accepts its peers and members of the
-    /// same cluster.
-    /// </summary>
+    /// <summary>Two nodes introduce themselves to each other. A node accepts its peers and members of the same cluster.</summary>
     /// <returns>Whether the connection is accepted.</returns>
     private bool Introduce(SimulatedNode from, SimulatedNode to)
     {
@@ -246,8 +236,8 @@ internal sealed partial class SimulatedNetwork
     private static bool IsPeer(SimulatedNode node, int other) => node.Replica!.Peers.ContainsKey(new NodeId((uint)other));
 
     /// <summary>
-    /// Whether each program supports the version of the other's cluster. If one is too old, an
-    /// operator reads this in the log and upgrades it.
+    /// Whether each program supports the cluster version of the other node. If a program is too old, an operator reads the error
+    /// in the log and upgrades the node.
     /// </summary>
     private static bool Understand(SimulatedNode a, SimulatedNode b)
     {

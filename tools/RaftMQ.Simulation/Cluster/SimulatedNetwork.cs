@@ -5,17 +5,14 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Messages between nodes. Raft messages can be lost, delayed, reordered and duplicated. A
-/// forwarded request is never duplicated, as on a TCP connection: it is a client's command, and
-/// only commands with a key may be executed again.
+/// Messages between nodes, which can be lost, delayed, reordered and duplicated. Only a Raft message can outlive its connection
+/// and reach the next process of a node.
 /// </summary>
 internal sealed partial class SimulatedNetwork
 {
     private const int SlowFactor = 20;
 
-    /// <summary>
-    /// One in this many messages to an earlier process of a node reaches its next process.
-    /// </summary>
+    /// <summary>One in this many messages to an ended process reaches the next process of the node.</summary>
     private const int LateDeliveryOneIn = 8;
 
     private readonly SimulatedCluster _cluster;
@@ -37,10 +34,10 @@ internal sealed partial class SimulatedNetwork
     /// <summary>The conditions while there are faults.</summary>
     public NetworkConditions Conditions { get; set; }
 
-    /// <summary>Whether these conditions apply. Otherwise the whole network is healthy.</summary>
+    /// <summary>Whether <see cref="Conditions"/> apply. Otherwise the whole network is healthy.</summary>
     public bool HasFaults { get; set; }
 
-    /// <summary>Gets each message that is sent, and when it arrives; null if it is lost.</summary>
+    /// <summary>Called with each sent message and its arrival time. The time is null if the message is lost.</summary>
     public Action<PeerMessage, long?>? OnSent { get; set; }
 
     /// <summary>The direction from one node to another.</summary>
@@ -52,7 +49,7 @@ internal sealed partial class SimulatedNetwork
     public bool IsHealthy(int node) => _isHealthy[node];
 
     /// <summary>Sends a message if the sender has a connection to the receiver.</summary>
-    /// <returns>False if it was certainly dropped.</returns>
+    /// <returns>False if the sender knows that the message was dropped.</returns>
     public bool Send(SimulatedNode from, PeerMessage message)
     {
         int to = (int)message.To.Node.Value;
@@ -96,8 +93,8 @@ internal sealed partial class SimulatedNetwork
 
         if (to.ProcessNumber != due.ProcessNumber)
         {
-            // The process that should get the message has ended, so the connection is reset. The
-            // message may still reach the next process. Raft must tolerate that.
+            // The target process has ended, so the connection is reset. The message may still reach the next process, and Raft
+            // must tolerate such a late message.
             ResetBy(due);
             if (input.Message is not RaftPeerMessage || _random.Below(LateDeliveryOneIn) > 0)
             {

@@ -7,10 +7,7 @@ using RaftMQ.Storage;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>
-/// How a process ends, and what follows: a restart after some time, or a new process with an empty
-/// folder at once.
-/// </summary>
+/// <summary>How a process ends, and what follows: a delayed restart, or an immediate restart with an empty folder.</summary>
 internal sealed partial class SimulatedNode
 {
     /// <summary>The process ends at once, by kill -9 or by a power failure.</summary>
@@ -42,9 +39,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>
-    /// The program refuses the version of its folder. The operator installs the newer program.
-    /// </summary>
+    /// <summary>The program refuses the version of its folder. The operator installs the newer program.</summary>
     private void OnVersionRefused(string reason)
     {
         Program.RecordRefusal(reason);
@@ -69,7 +64,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>The process ends in order: it answers all requests.</summary>
+    /// <summary>Stops the process gracefully: every request gets a response.</summary>
     private void ShutDown(string reason)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Ended, text: reason);
@@ -83,12 +78,11 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// The replica has abandoned its cluster or found damage. The folder is emptied, and a new
-    /// process starts at once. It gets the requests that the old one has not handled, because in
-    /// production both replicas run in one operating system process (<c>RaftNode</c>).
+    /// The replica has abandoned its cluster or found damage. The folder is emptied, and a new process starts at once. The new
+    /// process inherits the unhandled requests, because in production both replicas run in one operating system process
+    /// (<c>RaftNode</c>).
     /// </summary>
-    /// <param name="why">The reason.</param>
-    /// <param name="damage">The damage, if that is the reason.</param>
+    /// <param name="damage">The damage that was found, or null.</param>
     private void StartOver(string why, StorageDamagedException? damage)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Reset, text: why);

@@ -8,17 +8,15 @@ using RaftMQ.Storage;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>How a process starts, and what happens if it cannot.</summary>
+/// <summary>How a process starts, and how a failed start is handled.</summary>
 internal sealed partial class SimulatedNode
 {
-    /// <summary>
-    /// After so many failed starts, an operator replaces a disk that cannot be read.
-    /// </summary>
+    /// <summary>After this many failed starts, an operator replaces an unreadable disk.</summary>
     private const int MaxFailedStarts = 3;
 
     private int _failedStarts;
 
-    /// <summary>The supervisor starts a process, unless one runs.</summary>
+    /// <summary>The supervisor starts a process, unless a process is already running.</summary>
     public void Start()
     {
         if (IsRunning || IsBroken || StaysDown)
@@ -35,8 +33,7 @@ internal sealed partial class SimulatedNode
             ReplicaFolder folder = Folder.Open();
             if (tail is not null && Disk.List().Contains(tail) && !Disk.Contents(tail).Span.SequenceEqual(found.Span))
             {
-                // Recovery writes the complete records of the last segment again. So the difference
-                // is an incomplete record.
+                // Recovery rewrites the complete records of the last segment. So any difference is an incomplete record.
                 _cluster.Situations.Count(Situation.TornTailCut);
             }
 
@@ -65,9 +62,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>
-    /// The node cannot use its folder any more. It waits until an operator replaces the disk.
-    /// </summary>
+    /// <summary>The folder is unusable. The node waits until an operator replaces the disk.</summary>
     public void Break(string damage)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: damage);
@@ -99,8 +94,8 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// The folder cannot be opened because of damage. It is set aside, and the node starts as a new
-    /// incarnation (<c>RaftNode</c>). If that is not possible, an operator replaces the disk.
+    /// The folder cannot be opened because of damage. The folder is set aside, and the node starts as a new incarnation
+    /// (<c>RaftNode</c>). If the folder cannot be set aside, an operator replaces the disk.
     /// </summary>
     private void OnDamagedFolder(StorageDamagedException damage)
     {
@@ -124,9 +119,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>
-    /// A disk that fails or is full may recover. A disk with unreadable sectors does not.
-    /// </summary>
+    /// <summary>A disk that fails or is full may recover. A disk with unreadable sectors does not.</summary>
     private void OnFailedStart(Exception failure)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: failure.Message);

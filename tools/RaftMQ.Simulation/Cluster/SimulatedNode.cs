@@ -7,8 +7,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A machine with a disk, clocks and a program. A supervisor on it starts a new
-/// <see cref="SimulatedProcess"/> when the previous one has ended.
+/// A machine with a disk, clocks and a program. Its supervisor starts a new <see cref="SimulatedProcess"/> when the previous
+/// process has ended.
 /// </summary>
 internal sealed partial class SimulatedNode
 {
@@ -43,73 +43,70 @@ internal sealed partial class SimulatedNode
 
     public FailureCauses Causes { get; }
 
-    /// <summary>The process that runs, or null.</summary>
+    /// <summary>The running process, or null.</summary>
     public SimulatedProcess? Process { get; private set; }
 
     /// <summary>
-    /// How many processes this node has started. Whatever was meant for an earlier process does not
-    /// apply to the next one.
+    /// The id of the latest process, counted from 1. Events for an earlier process do not apply to the next process.
     /// </summary>
     public ulong ProcessNumber { get; private set; }
 
-    /// <summary>The replica of the process that runs, or null.</summary>
+    /// <summary>The replica of the running process, or null.</summary>
     public QueueReplica? Replica => Process?.Replica;
 
     public bool IsRunning => Process is not null;
 
-    /// <summary>
-    /// Whether its folder is damaged. Then it does not start until an operator replaces the disk.
-    /// </summary>
+    /// <summary>Whether the folder is damaged. Then the node does not start until an operator replaces the disk.</summary>
     public bool IsBroken { get; private set; }
 
-    /// <summary>Whether the supervisor does not start it again.</summary>
+    /// <summary>Whether the supervisor must not restart the process.</summary>
     public bool StaysDown { get; set; }
 
-    /// <summary>The identity of the process that runs, or otherwise of the last one.</summary>
+    /// <summary>The identity of the running process, or else of the last process.</summary>
     public ServerIdentity Identity => Replica?.Identity ?? Folder.LastIdentity;
 
-    /// <summary>Whether it lost its disk and has not become a voter again since.</summary>
+    /// <summary>Whether the node lost its disk and has not become a voter again since.</summary>
     public bool LostItsDisk { get; private set; }
 
     /// <summary>The mean time of a sync, in microseconds.</summary>
     public long SyncUs { get; set; } = Plan.HealthySyncUs;
 
-    /// <summary>Until when the disk takes no work, in microseconds of simulated time.</summary>
+    /// <summary>The end of the disk stall, in microseconds of simulated time.</summary>
     public long StalledUntil { get; private set; }
 
     /// <summary>
-    /// The most bytes of a snapshot that ever arrived. While a new transfer repeats a part of it,
-    /// this does not grow.
+    /// The highest snapshot offset that the node ever received. A new transfer that repeats a part does not raise this value.
     /// </summary>
     public long FurthestOfSnapshots { get; set; }
 
-    /// <summary>What the cluster had committed when the process that runs was started.</summary>
+    /// <summary>The commit index of the cluster when the running process started.</summary>
     public ulong CommittedAtStart => Process?.CommittedAtStart ?? 0;
 
     public ClockInput Clocks() => new(Clock.MonotonicMs(_cluster.Now), Clock.WallMs(_cluster.Now));
 
-    /// <summary>Whether a random setting that is on applies to this one use.</summary>
+    /// <summary>
+    /// Whether an enabled random setting applies this time: in a quarter of the calls, until the node is healed.
+    /// </summary>
     public bool AppliesNow(bool isOn) => isOn && !_cluster.Network.IsHealthy(Id) && _random.Percent(25);
 
-    /// <summary>Gives an input to the process, if one runs.</summary>
+    /// <summary>Posts an input to the running process, if any.</summary>
     public void Post(ReplicaInput input) => Process?.Post(input);
 
     /// <inheritdoc cref="SimulatedProcess.Submit"/>
     public ReplicaInput? Submit(ClientRequest asked, Attempt attempt) => Process!.Submit(asked, attempt);
 
-    /// <summary>The process that an event is for, or null if it has ended.</summary>
+    /// <summary>The process that an event is for, or null if the process has ended.</summary>
     public SimulatedProcess? ProcessOf(in ScheduledEvent due) => due.ProcessNumber == ProcessNumber ? Process : null;
 
     /// <summary>
-    /// The process crashes after so many more steps. A step is a handled input, a request to the
-    /// disk, an answer, or the time before or after a message is sent. If no process runs, this
-    /// applies to the next one.
+    /// Makes the process crash after some more steps. A step is a handled input, a request to the disk, a response, or the moment
+    /// before or after a message is sent. If no process is running, the next process crashes.
     /// </summary>
     /// <param name="steps">The number of steps; 0 for never.</param>
     public void CrashAfterSteps(int steps) => _stepsLeft = steps;
 
-    /// <summary>The process makes a step.</summary>
-    /// <exception cref="SimulatedCrashException">It crashes now.</exception>
+    /// <summary>Counts a step of the process.</summary>
+    /// <exception cref="SimulatedCrashException">The process crashes at this step.</exception>
     public void Step()
     {
         if (_stepsLeft > 0 && --_stepsLeft == 0)
@@ -118,7 +115,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>The disk takes no work for a while. Then it writes everything at once.</summary>
+    /// <summary>Stalls the disk for a while. Afterwards the disk writes all queued work at once.</summary>
     public void StallDisk(long length) => StalledUntil = _cluster.Now + length;
 
     /// <summary>The disk is healthy again.</summary>
@@ -128,7 +125,6 @@ internal sealed partial class SimulatedNode
         Process?.DiskThreads.ShortenLatency();
     }
 
-    /// <summary>The power fails.</summary>
     public void LosePower()
     {
         if (IsRunning)
@@ -141,7 +137,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>An operator replaces the disk by an empty one.</summary>
+    /// <summary>An operator replaces the disk with an empty disk.</summary>
     public void LoseDisk()
     {
         Kill(powerIsLost: false);

@@ -7,8 +7,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The deliveries of a session that its socket has not taken yet. Bodies that have left memory are
-/// read from disk first.
+/// The deliveries of a session that are not yet written to its socket. Bodies that were evicted from memory are read from disk
+/// first.
 /// </summary>
 internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess process)
 {
@@ -20,7 +20,7 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
     public void Add(in Delivery delivery, ReadOnlyMemory<byte> content) =>
         _waiting.Add((delivery, content.IsEmpty ? null : MessageContent.Of(content)));
 
-    /// <summary>Returns the next deliveries, up to the first one without its body.</summary>
+    /// <summary>Returns the next deliveries, up to the first delivery whose body is not loaded.</summary>
     public List<Delivery> Send(int max)
     {
         var sent = new List<Delivery>();
@@ -42,9 +42,7 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
         return sent;
     }
 
-    /// <summary>
-    /// A read has ended. If it was refused, the next <see cref="Send"/> repeats it.
-    /// </summary>
+    /// <summary>A read of bodies has ended. If the read was refused, the next <see cref="Send"/> retries.</summary>
     public void OnLoaded(in ReadResult<IReadOnlyList<ReceivedMessage>> result)
     {
         if (result.Outcome == RequestOutcome.Replied)

@@ -16,8 +16,7 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Everything that goes into the replica of a process and comes out of it. The process may crash
-/// before and after each of these steps.
+/// All inputs and outputs of the replica of a process. The process may crash before and after each input or output.
 /// </summary>
 internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster cluster) : IReplicaPorts
 {
@@ -141,7 +140,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         Trace(TraceKind.Report, text: happened.ToString());
         if (happened is OlderCopyDetected)
         {
-            // No folder is ever restored from a backup here.
+            // The simulator never restores a folder from a backup.
             cluster.Findings.Report("I20", $"node {_node.Id} has lost data that it had confirmed: {happened}");
         }
         else if (happened is VersionRefused refused)
@@ -199,9 +198,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         }
     }
 
-    /// <summary>
-    /// Some moments are especially dangerous for a partition, a power failure or a failed write.
-    /// </summary>
+    /// <summary>Injects a partition, a power failure or a failed write at moments that are especially dangerous.</summary>
     private void InjectFaults(LogWrite write)
     {
         bool hasLog = write.Records.Entries.Count > 0 || write.Records.TruncateFrom is not null;
@@ -215,7 +212,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             cluster.Faults.OnTruncation(_node);
         }
 
-        // A leader has added a configuration to its log, and no other node knows it yet.
+        // A leader has added a configuration to its log, and no other node knows the configuration yet.
         foreach (LogEntry entry in write.Records.Entries)
         {
             if (entry.Kind == EntryKind.Membership && process.Replica.Core.Role == Role.Leader)
@@ -225,9 +222,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         }
     }
 
-    /// <summary>
-    /// Counts the runs that this leader ends before their nodes were silent for long.
-    /// </summary>
+    /// <summary>Counts the runs that this leader ends before the lost-node timeout of their nodes has expired.</summary>
     private void CountEndedRuns(LogWrite write)
     {
         foreach (LogEntry entry in write.Records.Entries.Where(entry => entry.Kind == EntryKind.Command))

@@ -10,8 +10,8 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A process on a node. It drives a replica in turns, like <c>ReplicaHost</c> in production. Each start
-/// of the node creates a new one, so nothing in it survives the end of the process.
+/// A process on a node. The process drives a replica in turns, like <c>ReplicaHost</c> in production. Each start of the node
+/// creates a new instance, so no state survives the end of the process.
 /// </summary>
 internal sealed class SimulatedProcess : IDisposable
 {
@@ -28,8 +28,6 @@ internal sealed class SimulatedProcess : IDisposable
     private int _requestsUnderWay;
 
     /// <summary>Creates the replica. <see cref="Begin"/> starts the threads.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="cluster">The simulated cluster.</param>
     /// <param name="random">The random numbers of the node.</param>
     /// <param name="folder">The opened data folder.</param>
     /// <param name="options">The settings of the replica.</param>
@@ -58,15 +56,15 @@ internal sealed class SimulatedProcess : IDisposable
 
     public QueueReplica Replica { get; }
 
-    /// <summary>The number by which the process recognises its runs.</summary>
+    /// <summary>The nonce by which the process recognises its runs.</summary>
     public ulong Nonce { get; }
 
     public SimulatedDiskThreads DiskThreads { get; }
 
-    /// <summary>What the cluster had committed when this process started.</summary>
+    /// <summary>The commit index of the cluster when this process started.</summary>
     public ulong CommittedAtStart { get; }
 
-    /// <summary>The last entry of the snapshot that its state comes from; 0 for none.</summary>
+    /// <summary>The last index of the snapshot from which the state was restored; 0 for none.</summary>
     public ulong RestoredUpTo { get; private set; }
 
     /// <summary>Whether the process is paused. Its clocks continue.</summary>
@@ -75,13 +73,13 @@ internal sealed class SimulatedProcess : IDisposable
     /// <summary>Whether the replica was asked to stop.</summary>
     public bool IsStopping => Replica.IsStopping;
 
-    /// <summary>Whether a snapshot is on its way, and a part of it is stored.</summary>
+    /// <summary>Whether a snapshot transfer is in progress, and a part of the snapshot is stored.</summary>
     public bool ReceivesSnapshot => _ports.ReceivesSnapshot;
 
-    /// <summary>What clients sent and the replica has not handled yet.</summary>
+    /// <summary>The client inputs that the replica has not handled yet.</summary>
     public IReadOnlyList<ReplicaInput> WaitingForReplica => [.. _inbox.Where(input => input is ClientInput)];
 
-    /// <summary>How many turns the replica has had. It changes only in a turn.</summary>
+    /// <summary>The number of turns so far. The replica changes only during a turn.</summary>
     public long Turns { get; private set; }
 
     /// <summary>When the next tick is due, in microseconds of simulated time.</summary>
@@ -89,7 +87,7 @@ internal sealed class SimulatedProcess : IDisposable
 
     private bool IsTickDue => Node.Clock.MonotonicMs(_cluster.Now) >= Replica.NextTickMs;
 
-    /// <summary>The attempt of a client that starts with this input, if there is one.</summary>
+    /// <summary>The client attempt that this input starts, or null.</summary>
     public static Attempt? AttemptOf(ReplicaInput input) => (input as RequestInput)?.Request.Owner as Attempt;
 
     public void Begin()
@@ -106,8 +104,7 @@ internal sealed class SimulatedProcess : IDisposable
     }
 
     /// <summary>A client sends a request.</summary>
-    /// <returns>The input for the case that the client goes away; null if the node has too many
-    /// requests.</returns>
+    /// <returns>The input to post if the client disconnects; null if the node has too many requests.</returns>
     public ReplicaInput? Submit(ClientRequest asked, Attempt attempt)
     {
         if (_requestsUnderWay >= _plan.MaxRequests)
@@ -123,7 +120,7 @@ internal sealed class SimulatedProcess : IDisposable
         return new RequestGoneInput(request);
     }
 
-    /// <summary>The replica has ended a client's request.</summary>
+    /// <summary>The replica has completed a client's request.</summary>
     public void OnEnded(Attempt attempt)
     {
         _requestsUnderWay--;
@@ -135,7 +132,7 @@ internal sealed class SimulatedProcess : IDisposable
         attempt.HasEnded = true;
     }
 
-    /// <summary>The state comes from a snapshot: its own, or one of the leader.</summary>
+    /// <summary>The state was restored from a snapshot, either the node's own or the leader's.</summary>
     public void OnRestored(RestoredState state)
     {
         RestoredUpTo = state.Metadata.Last.Index.Value;
@@ -193,7 +190,7 @@ internal sealed class SimulatedProcess : IDisposable
         }
     }
 
-    /// <summary>If the process was asked to stop, it ends now.</summary>
+    /// <summary>Kills the process if a graceful stop is in progress.</summary>
     public void FinishStopping()
     {
         if (IsStopping || _inbox.Any(input => input is StopInput))
@@ -202,7 +199,7 @@ internal sealed class SimulatedProcess : IDisposable
         }
     }
 
-    /// <summary>The replica answers all requests that it has, because the process ends.</summary>
+    /// <summary>Makes the replica respond to all pending requests, because the process ends.</summary>
     public void EndRequests()
     {
         try

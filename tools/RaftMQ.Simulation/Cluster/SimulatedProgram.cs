@@ -5,8 +5,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The program that a node runs (docs/decisions/0014), and the operator who upgrades it when it
-/// says that it is too old.
+/// The program that a node runs (docs/decisions/0014), and the operator who upgrades a program that is too old.
 /// </summary>
 internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster cluster, RandomSource random)
 {
@@ -16,14 +15,12 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     public ClusterVersions Understands { get; private set; } = Upgrades.Older;
 
     /// <summary>
-    /// The newest version that any program of this node has understood. A leader may not know yet
-    /// that the node went back to an older program.
+    /// The newest version that any program of this node has understood. A leader may not know yet that the node went back to an
+    /// older program.
     /// </summary>
     public int NewestEverUnderstood { get; private set; } = Upgrades.Older.Newest;
 
-    /// <summary>
-    /// Ends the process if it runs another program. The next process runs this one.
-    /// </summary>
+    /// <summary>Installs a program, and kills the process if the process runs another program.</summary>
     public void Replace(ClusterVersions program)
     {
         if (program != Understands)
@@ -41,8 +38,8 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     }
 
     /// <summary>
-    /// The program is too old for a connection, an entry or a snapshot. An operator reads that in
-    /// the log and upgrades the node.
+    /// The program is too old for a connection, an entry or a snapshot. An operator reads the error in the log and upgrades the
+    /// node.
     /// </summary>
     public void ScheduleUpgrade()
     {

@@ -7,8 +7,8 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// A session like an AMQP connection. Its consumers share one queue, which may be a temporary one
-/// of its own. It ends with the process of its node at the latest.
+/// A session like an AMQP connection. Its consumers share one queue, which may be a temporary queue of the session. The session
+/// ends at the latest with the process of its node.
 /// </summary>
 internal sealed class SimulatedSession
 {
@@ -64,10 +64,7 @@ internal sealed class SimulatedSession
         return _planned.Peek();
     }
 
-    /// <summary>
-    /// A request of its client has ended. Settles and the end of the session are repeated if they
-    /// got no reply.
-    /// </summary>
+    /// <summary>A request of the client has ended. Settles and the end of the session are retried if they got no reply.</summary>
     public void OnEnded(ClientRequest request, Ending ending)
     {
         bool mustRepeat = ending != Ending.Replied && request.Request?.Kind is OperationKind.Settle or OperationKind.EndSession;
@@ -84,7 +81,7 @@ internal sealed class SimulatedSession
         int kind = _random.Below(100);
         if (!Newest.HasSubscribed || _consumers.Exists(consumer => consumer.End == SubscriptionEnd.Lost))
         {
-            // The client sends these before it learns that its connection is closed.
+            // The client sends these settles before it learns that its connection is closed.
             PlanSettles(_unsettled, SettleOutcome.Accept);
             PlanEnd(isLost: true);
         }
@@ -141,7 +138,7 @@ internal sealed class SimulatedSession
         _isEnding = true;
         if (_outbox.Unsent.Any())
         {
-            // Without the cancel, the consumer would get the returned messages again.
+            // Without the cancel, the returned messages would be redelivered to the consumer.
             PlanCancel(returnHeld: false);
             PlanSettles(_outbox.Unsent, SettleOutcome.Unseen);
         }

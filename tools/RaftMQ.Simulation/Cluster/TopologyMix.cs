@@ -6,13 +6,11 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Chooses requests that declare, change and delete queues, policies and virtual hosts. None of
-/// them touches the topic.
+/// Chooses requests that declare, change and delete queues, policies and virtual hosts. No request affects the topic.
 /// </summary>
 /// <param name="queues">The work queues of the default virtual host.</param>
-/// <param name="hasCircle">Whether the work queues are short, and send their dead letters to each
-/// other.</param>
-/// <param name="hasTypes">Whether most queues have one of the types of RabbitMQ.</param>
+/// <param name="hasCircle">Whether the work queues have small length limits, and send their dead letters to each other.</param>
+/// <param name="hasTypes">Whether most queues have a RabbitMQ type: classic or quorum.</param>
 internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes)
 {
     /// <summary>The virtual host that clients create and delete.</summary>
@@ -57,9 +55,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         return new DeclareQueue(queue, settings) { MustBeNew = random.Percent(50) };
     }
 
-    /// <summary>
-    /// A queue that goes with its session, with its last consumer, or soon after.
-    /// </summary>
+    /// <summary>A queue that is deleted with its session, with its last consumer, or when briefly unused.</summary>
     public DeclareQueue DrawTemporaryQueue(RandomSource random, QueueName queue, uint session) => new(
         queue,
         DrawSettings(random) with { AutoDelete = random.Percent(40), ExpiresUnusedMs = random.Between(200, 1_000) },
@@ -67,7 +63,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
 
-    /// <summary>A policy of <c>/v1</c>, or one of the management API with the same pattern.</summary>
+    /// <summary>A policy of <c>/v1</c>, or a policy of the management API with an equivalent pattern.</summary>
     private static Policy DrawPolicy(RandomSource random, uint host)
     {
         int pattern = random.Below(_patterns.Length);

@@ -3,10 +3,9 @@ using RaftMQ.Storage;
 namespace RaftMQ.Simulation.Disk;
 
 /// <summary>
-/// Damage to durable data: changed bits, unreadable pages, misdirected writes and reads. The page
-/// cache may still have the right data. The last write of the log is spared while nothing follows
-/// it, because no log can tell damage there from a torn write. This ends when the log has been idle
-/// for so long that its synced-up-to mark follows this write.
+/// Damage to durable data: flipped bits, unreadable pages, misdirected writes and reads. The page cache may still have the right
+/// data. The last write of the log is never damaged while nothing follows it, because no log can distinguish such damage from a
+/// torn write. The protection ends when the idle log has written its synced-up-to mark after the last write.
 /// </summary>
 public sealed partial class SimulatedDisk
 {
@@ -27,22 +26,20 @@ public sealed partial class SimulatedDisk
     private int _logEnd;
 
     /// <summary>
-    /// Whether the last write of the log is spared. If not, only the data after the recorded end of
-    /// the log is spared: that is the synced-up-to mark, if there is one.
+    /// Whether the last write of the log is protected from damage. If false, only the data after the recorded end of the log is
+    /// protected: the synced-up-to mark, if any.
     /// </summary>
     public bool SparesLastWrite { get; set; } = true;
 
     /// <summary>
-    /// Whether there is damaged data, or a read was wrong since the folder was last opened. Files
-    /// that are deleted or set aside do not count. The identity file counts until there is a new
-    /// one, because it names the cluster that the node must join.
+    /// Whether there is damaged data, or a read was wrong since the folder was last opened. Files that are deleted or set aside
+    /// do not count. The identity file counts until it is replaced, because this file names the cluster that the node must join.
     /// </summary>
     public bool IsDamaged =>
         _misread is not null || _names.Concat(_durableNames).Any(file => MayBeRead(file.Key) && _damaged.Contains(file.Value));
 
     /// <summary>
-    /// The folder was opened. Earlier wrong reads no longer matter, unless their data may have been
-    /// copied to a new file.
+    /// The folder was opened. Earlier wrong reads no longer matter, unless their data may have been copied to a new file.
     /// </summary>
     /// <param name="bytesLeft">The number of free bytes in the last segment of the log.</param>
     public void OnOpened(int bytesLeft)
@@ -56,7 +53,7 @@ public sealed partial class SimulatedDisk
         RecordLogEnd(bytesLeft);
     }
 
-    /// <summary>Everything in the log is durable now, and its owner knows it.</summary>
+    /// <summary>Records the end of the log. Call only when the whole log is durable and the node knows so.</summary>
     /// <param name="bytesLeft">The number of free bytes in the last segment of the log.</param>
     public void RecordLogEnd(int bytesLeft)
     {
@@ -65,8 +62,8 @@ public sealed partial class SimulatedDisk
             : (_logEndsIn.Length - bytesLeft + SimulatedFile.PageBytes - 1) / SimulatedFile.PageBytes;
     }
 
-    /// <summary>Changes a random bit of a durable page.</summary>
-    /// <returns>Where, or null if there is no page yet that may be damaged.</returns>
+    /// <summary>Flips a random bit of a durable page.</summary>
+    /// <returns>The location of the damage, or null if no page may be damaged yet.</returns>
     public string? FlipRandomBit()
     {
         if (PickPage() is not var (name, page))
@@ -80,7 +77,7 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>Makes a random durable page unreadable.</summary>
-    /// <returns>Where, or null if there is no page yet that may be damaged.</returns>
+    /// <returns>The location of the damage, or null if no page may be damaged yet.</returns>
     public string? LosePage()
     {
         if (PickPage() is not var (name, page))
@@ -93,10 +90,9 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// A durable write went to the wrong place: the right page has its old content, and another
-    /// page has the new bytes.
+    /// Misdirects a durable write: the intended page keeps its old content, and another page gets the new bytes.
     /// </summary>
-    /// <returns>Where, or null if there is no page yet that may be damaged.</returns>
+    /// <returns>The location of the damage, or null if no page may be damaged yet.</returns>
     public string? MisdirectWrite()
     {
         if (PickPage() is not var (name, page) || PickPage() is not var (elsewhere, other))
@@ -111,14 +107,12 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// The next read that starts on a page that may be damaged returns the bytes of another page,
-    /// once.
+    /// Makes one read return the bytes of another page: the next read that starts on a page that may be damaged.
     /// </summary>
     public void MisdirectNextRead() => _misdirectNextRead = true;
 
     /// <summary>
-    /// The next read that starts on a page that may be damaged returns the old content of the page,
-    /// once: in a log, zeros.
+    /// Makes one read return the old content of a page (zeros in a log): the next read that starts on a page that may be damaged.
     /// </summary>
     public void MakeNextReadStale() => _nextReadIsStale = true;
 
@@ -172,7 +166,7 @@ public sealed partial class SimulatedDisk
             [.. _names.Keys.Where(name => name == IdentityName || IsLog(name) || IsSnapshot(name) || IsOfBodies(name))];
         for (int attempt = 0; attempt < 20 && names.Length > 0; attempt++)
         {
-            // The end of the log is where the mark matters, and random pages are rarely there.
+            // The sync mark matters only at the end of the log, and a random page is rarely there.
             bool aimsAtTheEnd = !SparesLastWrite && _faults.Percent(75);
             string? newest = _faults.Percent(40) ? Array.FindLast(names, IsSnapshot) : null;
             string name = newest is not null ? newest
@@ -190,7 +184,7 @@ public sealed partial class SimulatedDisk
         return null;
     }
 
-    /// <summary>Whether a file is a segment of the log. A file that was set aside is not.</summary>
+    /// <summary>Whether a file is a segment of the log. Files that were set aside do not count.</summary>
     internal static bool IsLog(string name) => name.EndsWith(LogEnding, StringComparison.Ordinal) && !DataFolder.IsAside(name);
 
     private bool MayBeRead(string name) =>

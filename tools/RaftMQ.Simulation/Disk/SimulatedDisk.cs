@@ -7,11 +7,10 @@ namespace RaftMQ.Simulation.Disk;
 public sealed class SimulatedCrashException() : Exception("the simulated machine stopped here");
 
 /// <summary>
-/// A data folder on a disk with a page cache. Unsynced data behaves as on a real disk. After a
-/// power failure, each page that was not synced is kept, lost or damaged, and file names that were
-/// not synced are gone. Reads return the data in the cache. So a failed sync, which marks its pages
-/// as clean, and damage on the disk show only after the page was evicted or the power failed. The
-/// same seed and the same calls give the same result. The class is not thread-safe.
+/// A data folder on a disk with a page cache. Unsynced data behaves as on a real disk. After a power failure, each unsynced page
+/// is kept, lost or damaged, and unsynced file names may be lost. Reads return the cached data. So damage on the disk, and a
+/// failed sync that marks its pages as clean, become visible only after an eviction or a power failure. The same seed and the
+/// same calls give the same result. The class is not thread-safe.
 /// </summary>
 public sealed partial class SimulatedDisk : IFileSystem
 {
@@ -37,18 +36,16 @@ public sealed partial class SimulatedDisk : IFileSystem
     /// <inheritdoc/>
     public string Description => "the simulated disk";
 
-    /// <summary>
-    /// The maximum size of all files together, in bytes. At first there is no limit.
-    /// </summary>
+    /// <summary>The maximum size of all files together, in bytes. The default is no limit.</summary>
     public long CapacityBytes { get; set; } = long.MaxValue;
 
     /// <summary>How many operations that change data were started.</summary>
     public int Operations { get; private set; }
 
-    /// <summary>How many files were synced.</summary>
+    /// <summary>The number of file syncs.</summary>
     public int Syncs { get; private set; }
 
-    /// <summary>How many reads there were.</summary>
+    /// <summary>The number of reads.</summary>
     public int Reads { get; private set; }
 
     /// <summary>The number of writes that ended within a page.</summary>
@@ -79,23 +76,17 @@ public sealed partial class SimulatedDisk : IFileSystem
     public int FailedSyncsPerMillion { get; set; }
 
     /// <summary>
-    /// How many changes of file names, and syncs of the folder, fail in a million. They change
-    /// nothing.
+    /// How many in a million changes of file names and syncs of the folder fail. A failed operation changes nothing.
     /// </summary>
     public int FailedNameChangesPerMillion { get; set; }
 
     /// <summary>How many writes in a million stop in the middle with an error.</summary>
     public int ShortWritesPerMillion { get; set; }
 
-    /// <summary>
-    /// How many reads in a million find that the file was evicted from the cache, if disk and cache
-    /// differ.
-    /// </summary>
+    /// <summary>How many reads in a million find that the file was evicted from the cache, if disk and cache differ.</summary>
     public int EvictionsPerMillion { get; set; }
 
-    /// <summary>
-    /// How often an operation failed, found no space, or returned other data than before.
-    /// </summary>
+    /// <summary>How often an operation failed, found no space, or returned different data than before.</summary>
     public long Failures { get; private set; }
 
     /// <summary>The next sync of a file fails, and marks its pages as clean.</summary>
@@ -105,14 +96,11 @@ public sealed partial class SimulatedDisk : IFileSystem
     public void ShortenNextWrite() => _shortenNextWrite = true;
 
     /// <summary>
-    /// The machine stops after this number of operations. Each later operation throws
-    /// <see cref="SimulatedCrashException"/>.
+    /// The machine stops after this number of operations. Each later operation throws <see cref="SimulatedCrashException"/>.
     /// </summary>
     public void CrashAfter(int operations) => _operationsLeft = operations;
 
-    /// <summary>
-    /// The process has ended, and the machine continues. All written data can still be read.
-    /// </summary>
+    /// <summary>The process has ended, and the machine continues. All written data can still be read.</summary>
     public void RestartProcess()
     {
         _operationsLeft = -1;
@@ -120,8 +108,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     }
 
     /// <summary>The power has failed. Unsynced data is kept, lost or damaged.</summary>
-    /// <returns>How many unsynced pages left something behind. Recovery may see them as a torn
-    /// write.</returns>
+    /// <returns>The number of unsynced pages that were kept or damaged. Recovery may see these pages as a torn write.</returns>
     public int Crash()
     {
         RestartProcess();
@@ -140,19 +127,15 @@ public sealed partial class SimulatedDisk : IFileSystem
         return left;
     }
 
-    /// <summary>Changes one bit on the disk.</summary>
-    /// <param name="name">The file.</param>
-    /// <param name="offset">The byte.</param>
+    /// <summary>Flips one bit on the disk.</summary>
+    /// <param name="offset">The offset of the byte in the file.</param>
     /// <param name="bit">0 to 7.</param>
-    /// <param name="isCached">Whether the page is in the cache, so that reads do not see the change
-    /// yet.</param>
+    /// <param name="isCached">Whether the page is in the cache, so that reads do not see the change yet.</param>
     public void FlipBit(string name, int offset, int bit, bool isCached = false) => _names[name].FlipBit(offset, bit, isCached);
 
     /// <summary>Makes a page unreadable on the disk.</summary>
-    /// <param name="name">The file.</param>
-    /// <param name="page">The number of the page in the file.</param>
-    /// <param name="isCached">Whether the page is in the cache, so that it can still be
-    /// read.</param>
+    /// <param name="page">The index of the page in the file.</param>
+    /// <param name="isCached">Whether the page is in the cache, so that reads still succeed.</param>
     public void MakeUnreadable(string name, int page, bool isCached = false) => _names[name].Damage(page, null, isCached);
 
     /// <summary>Shortens a file on the disk, or extends it with zeros.</summary>
@@ -162,10 +145,8 @@ public sealed partial class SimulatedDisk : IFileSystem
     public ReadOnlyMemory<byte> Contents(string name) => _names[name].Contents;
 
     /// <summary>
-    /// Returns a disk with the same content, for another attempt from the same state. Unsynced data
-    /// counts as durable there.
+    /// Returns a disk with the same content, for another attempt from the same state. Unsynced data is durable in the copy.
     /// </summary>
-    /// <param name="seed">The seed of the new disk.</param>
     public SimulatedDisk Copy(ulong seed)
     {
         var copy = new SimulatedDisk(seed) { CapacityBytes = CapacityBytes };
@@ -247,8 +228,8 @@ public sealed partial class SimulatedDisk : IFileSystem
     }
 
     /// <summary>
-    /// Changes of one name reach the disk in their order. Changes of different names are
-    /// independent. If a change is lost, later changes of the same name are lost, too.
+    /// Changes of one name reach the disk in order. Changes of different names are independent. If a change is lost, later
+    /// changes of the same name are lost, too.
     /// </summary>
     private void LoseNames()
     {

@@ -1,25 +1,20 @@
 namespace RaftMQ.Simulation.Disk;
 
 /// <summary>
-/// A file as the page cache shows it, with the content of the disk for each page where the two
-/// differ. They differ while a page is written and not synced, after a failed sync that marked it
-/// as clean, and after damage to a cached page. A page is copied only at its first write after a
-/// sync, so a sync costs almost nothing.
+/// The cached content of a file, plus the on-disk content of each page where cache and disk differ. Cache and disk differ while a
+/// page is unsynced, after a failed sync marked the page as clean, and after damage to a cached page. A page is copied only at
+/// its first write after a sync, so a sync costs almost nothing.
 /// </summary>
 internal sealed class SimulatedFile
 {
-    /// <summary>
-    /// The unit of the page cache and of the disk. Each page is written, lost, damaged or evicted
-    /// as a whole.
-    /// </summary>
+    /// <summary>The unit of the page cache and of the disk. Each page is written, lost, damaged or evicted as a whole.</summary>
     public const int PageBytes = 4096;
 
     private readonly List<(int Page, int Saved)> _unsynced = [];
     private readonly HashSet<int> _unreadable = [];
 
     /// <summary>
-    /// The content on the disk of clean pages whose content in the cache differs. It is empty for
-    /// zeros, and null if the page is unreadable.
+    /// The on-disk content of clean pages that differ from the cache. An empty array means zeros; null means unreadable.
     /// </summary>
     private SortedDictionary<int, byte[]?>? _onDisk;
     private ulong[] _isUnsynced = [];
@@ -36,18 +31,17 @@ internal sealed class SimulatedFile
 
     public int UnsyncedPages => _unsynced.Count;
 
-    /// <summary>
-    /// The first page of the last sync that wrote data. Other data follows everything before this
-    /// page.
-    /// </summary>
+    /// <summary>The first page of the last sync that wrote data. Every earlier page is followed by newer data.</summary>
     public int LastSyncedFrom { get; private set; } = int.MaxValue;
 
     public int LastSynced { get; private set; } = -1;
 
-    /// <summary>Whether a clean page has another content on the disk than in the cache.</summary>
+    /// <summary>Whether any clean page differs between the disk and the cache.</summary>
     public bool DiffersFromDisk => _onDisk is { Count: > 0 };
 
-    /// <summary>The whole content. Spare segments and the reserve hold only zeros, and most never need this memory.</summary>
+    /// <summary>
+    /// The whole content, allocated on first use. Spare segments and the reserve hold only zeros, and most never need the memory.
+    /// </summary>
     private byte[] Cached
     {
         get
@@ -111,9 +105,7 @@ internal sealed class SimulatedFile
         ForgetUnsynced();
     }
 
-    /// <summary>
-    /// A sync has failed: its pages are marked as clean, although they are not on the disk.
-    /// </summary>
+    /// <summary>A sync has failed: its pages are marked as clean, although they are not on the disk.</summary>
     public void MarkCleanWithoutSync()
     {
         _onDisk ??= [];
@@ -125,9 +117,7 @@ internal sealed class SimulatedFile
         ForgetUnsynced();
     }
 
-    /// <summary>
-    /// Removes all clean pages from the cache. The next read comes from the disk.
-    /// </summary>
+    /// <summary>Removes all clean pages from the cache. The next read comes from the disk.</summary>
     public void Evict()
     {
         foreach ((int page, byte[]? held) in _onDisk ?? [])
@@ -150,13 +140,11 @@ internal sealed class SimulatedFile
         _onDisk = null;
     }
 
-    /// <summary>
-    /// The power fails, and the cache is lost. Each unsynced page is kept, lost or damaged.
-    /// </summary>
-    /// <returns>How many unsynced pages left something behind.</returns>
+    /// <summary>The power fails, and the cache is lost. Each unsynced page is kept, lost or damaged.</summary>
+    /// <returns>The number of unsynced pages that were kept or damaged.</returns>
     public int LosePower(RandomSource random)
     {
-        // The length is metadata. It may or may not have reached the disk.
+        // The length is metadata, which may or may not have reached the disk.
         int length = random.Below(2) == 0 ? _durableLength : Length;
         int left = 0;
         Evict();
@@ -193,9 +181,7 @@ internal sealed class SimulatedFile
     }
 
     /// <summary>Damages a page on the disk.</summary>
-    /// <param name="page">The page.</param>
-    /// <param name="held">The new content on the disk: empty for zeros, null if the page is
-    /// unreadable.</param>
+    /// <param name="held">The new content on the disk: empty for zeros, null if the page is unreadable.</param>
     /// <param name="isCached">Whether the cache still has the right content.</param>
     public void Damage(int page, byte[]? held, bool isCached)
     {
@@ -286,9 +272,7 @@ internal sealed class SimulatedFile
         }
     }
 
-    /// <summary>
-    /// Overwrites the left part, the right part, or all of a page with random bytes.
-    /// </summary>
+    /// <summary>Overwrites the left part, the right part, or all of a page with random bytes.</summary>
     private static void Spoil(Span<byte> page, RandomSource random)
     {
         int middle = random.Below(page.Length + 1);

@@ -8,7 +8,7 @@ internal static class ChangedNodes
 {
     extension(ClusterChange change)
     {
-        /// <summary>The node that the change adds, if there is one.</summary>
+        /// <summary>The node that the change adds, or null.</summary>
         public NodeId? AddedNode => change switch
         {
             MemberAddition addition => addition.Newcomer.Node,
@@ -16,7 +16,7 @@ internal static class ChangedNodes
             _ => null,
         };
 
-        /// <summary>The node that the change removes, if there is one.</summary>
+        /// <summary>The node that the change removes, or null.</summary>
         public NodeId? RemovedNode => change switch
         {
             MemberRemoval removal => removal.Node,

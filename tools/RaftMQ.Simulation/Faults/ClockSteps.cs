@@ -3,10 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>
-/// The wall clock of one node jumps by up to an hour, forward or back. Or all clocks jump forward
-/// by a minute.
-/// </summary>
+/// <summary>The wall clock of one node jumps by up to an hour, forward or back. Or all clocks jump forward by a minute.</summary>
 internal static class ClockSteps
 {
     private const long MinuteMs = 60_000;

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Starts some new nodes only after others were added, too. They catch up at the same time and
-/// become voters in one joint configuration. So its old and its new voters have little in common.
+/// Delays the start of some new nodes until more nodes are added. These nodes catch up at the same time and become voters in one
+/// joint configuration, whose old and new voters then overlap little.
 /// </summary>
 internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource random)
 {
@@ -14,10 +14,7 @@ internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource
 
     private readonly HashSet<int> _held = [];
 
-    /// <summary>
-    /// A new node may be one of several. It is not started until the others are added, or until the
-    /// operator stops waiting.
-    /// </summary>
+    /// <summary>May keep a new node down until more nodes are added, or until the operator stops waiting.</summary>
     public void DelaySome(ClusterChange change)
     {
         if (change.AddedNode is { } comes && random.Percent(60))

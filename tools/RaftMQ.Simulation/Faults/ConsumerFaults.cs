@@ -8,8 +8,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Faults that matter only while consumers are in a certain state. Each waits for this state,
-/// because a random moment would seldom meet it.
+/// Faults that matter only while consumers are in a certain state. Each fault waits for its state, because a random moment would
+/// seldom hit the state.
 /// </summary>
 internal static class ConsumerFaults
 {
@@ -25,7 +25,7 @@ internal static class ConsumerFaults
             (long cutFrom, long jumpFrom, long killFrom) =
                 (random.Between(0, events / 2), random.Between(0, events), random.Between(0, events));
 
-            // A long cut takes much of a run.
+            // A long partition uses up much of a simulation.
             bool cuts = random.Percent(10) || plan.Replica.LostNodeMilliseconds <= ShortCutMs;
             if (plan.IsOn(FaultKind.Partition) && plan.InitialNodes >= 3 && cuts)
             {
@@ -45,7 +45,7 @@ internal static class ConsumerFaults
     }
 
     /// <summary>
-    /// A node has saved a snapshot in which a queue has work left. It starts again from there.
+    /// A node has saved a snapshot in which a queue has pending work. The node is killed, to restart from this snapshot.
     /// </summary>
     public static void OnWorkSaved(SimulatedCluster cluster, SimulatedNode node)
     {
@@ -64,9 +64,7 @@ internal static class ConsumerFaults
             }
         });
 
-    /// <summary>
-    /// A follower whose consumer holds messages is cut off until its run has ended.
-    /// </summary>
+    /// <summary>Cuts off a follower whose consumer holds messages, until the follower's run has ended.</summary>
     private static bool TryCutOffConsumer(SimulatedCluster cluster, QueueEngine queues)
     {
         foreach (Consumer consumer in queues.State.Consumers.InOrder())
@@ -83,7 +81,7 @@ internal static class ConsumerFaults
         return false;
     }
 
-    /// <summary>All clocks jump while a message waits for an idle consumer.</summary>
+    /// <summary>Makes all clocks jump while an isolated message waits for an idle consumer.</summary>
     private static bool TryEndIsolation(SimulatedCluster cluster, QueueEngine queues)
     {
         bool waits = queues.State.Queues.InOrder.Any(queue => queue is { Messages.Isolated: > 0, Consumers.Subscribed: > 0 });

@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Ends node processes. A process crashes at once, after some more steps, or after some more disk
-/// operations. One time in ten it stops gracefully instead, as when an operator restarts it.
+/// Ends node processes. A process crashes at once, after some more steps, or after some more disk operations. One time in ten the
+/// process stops gracefully instead, as in a restart by an operator.
 /// </summary>
 internal static class Crashes
 {

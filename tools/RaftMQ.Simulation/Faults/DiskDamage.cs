@@ -5,9 +5,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Damages durable data: flipped bits, unreadable pages, misdirected writes and reads, and stale
-/// reads. Damage and lost disks together affect only a minority of the nodes. In one run in ten
-/// they may affect more nodes, and then only safety is checked.
+/// Damages durable data: flipped bits, unreadable pages, misdirected writes and reads, and stale reads. Damage and lost disks
+/// together affect only a minority of the nodes. In one simulation in ten they may affect more nodes, and then only safety is
+/// checked.
 /// </summary>
 internal static class DiskDamage
 {
@@ -38,9 +38,8 @@ internal static class DiskDamage
     }
 
     /// <summary>
-    /// In half of the cases, waits up to ten seconds for the log to be idle. An idle log has marked
-    /// its last write as synced. Only then may this write be damaged: without the mark, recovery
-    /// cannot distinguish damage from a torn write.
+    /// In half of the cases, waits up to ten seconds for the log to be idle. An idle log has marked its last write as synced.
+    /// Only then may the last write be damaged: without the mark, recovery cannot distinguish damage from a torn write.
     /// </summary>
     private static void DamageWhenIdle(SimulatedCluster cluster, SimulatedNode node, int waits, Action damage)
     {

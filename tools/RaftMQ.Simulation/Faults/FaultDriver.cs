@@ -8,7 +8,7 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>Starts the faults of a run. Each kind has its own random numbers.</summary>
+/// <summary>Starts the faults of a simulation. Each kind of fault has its own random numbers.</summary>
 internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
 {
     private readonly RandomSource _changes = plan.RandomFor(FaultKind.Partition).Fork(1);
@@ -20,18 +20,15 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
 
     public LateOpenRuns LateOpenRuns { get; } = new(cluster, plan);
 
-    /// <summary>
-    /// The changes that operators asked for and that may still start, and always the last one.
-    /// </summary>
+    /// <summary>The requested changes that may still start. The last requested change is always included.</summary>
     public IReadOnlyList<ClusterChange> Changes =>
         [.. _asked.Where(change => change.IsAwaited || change == _asked[^1]).Select(change => change.Request.Change)];
 
-    /// <summary>Whether an operator may still get an answer.</summary>
+    /// <summary>Whether an operator may still get a response.</summary>
     public bool AwaitsChanges => _asked.Exists(change => change.IsAwaited);
 
     /// <summary>Plans the faults.</summary>
-    /// <param name="events">The number of events over which they are planned. The run may end
-    /// earlier.</param>
+    /// <param name="events">The number of events over which the faults are planned. The simulation may end earlier.</param>
     public void Begin(long events)
     {
         cluster.Network.HasFaults = true;
@@ -54,7 +51,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     /// <summary>Starts no more faults.</summary>
     public void End() => _ended = true;
 
-    /// <summary>Plans a fault for when so many events have happened.</summary>
+    /// <summary>Plans a fault for when the event count reaches <paramref name="events"/>.</summary>
     public void When(long events, Action fault) => cluster.WhenEvents(events, () => Unless(fault));
 
     /// <summary>Plans a fault for a time.</summary>
@@ -83,8 +80,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Whether the vulnerable nodes may lose durable data now. All other members must be voters and
-    /// a majority, so that they have every committed entry.
+    /// Whether the vulnerable nodes may lose durable data now. All other members must be voters and a majority, so that they have
+    /// every committed entry.
     /// </summary>
     public bool MayLoseVulnerableNodes()
     {
@@ -113,9 +110,9 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     public bool IsSound(Membership membership) => Majorities.IsMajority(membership, voter => !IsVulnerable(voter.Node));
 
     /// <summary>
-    /// Whether the nodes that cannot lose data stay a majority in every configuration that this
-    /// change, the requested changes and the logs may lead to. A node that may be removed does not
-    /// count. A vulnerable node counts as soon as it is named.
+    /// Whether the nodes that cannot lose data stay a majority in every configuration that can result from this change, the
+    /// requested changes and the logs. A node that may be removed does not count. A vulnerable node counts as soon as a change or
+    /// a configuration includes the node.
     /// </summary>
     public bool KeepsIntactMajority(ClusterChange change)
     {
@@ -136,8 +133,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     private bool IsVulnerable(NodeId node) => plan.Vulnerable.Contains((int)node.Value);
 
     /// <summary>
-    /// A leader is about to send a new configuration. If it is cut off now, another leader may
-    /// revert the configuration.
+    /// A leader is about to send a new configuration. If the leader is cut off now, another leader may revert the configuration.
     /// </summary>
     public void OnChange(SimulatedNode leader)
     {
@@ -149,8 +145,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a new term and log entries in one write. If the power fails now, one of them
-    /// may be stored without the other.
+    /// A node writes a new term and log entries in one write. If the power fails now, the term may be stored without the entries,
+    /// or the reverse.
     /// </summary>
     public void OnTermWithLog(SimulatedNode node)
     {
@@ -163,8 +159,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a truncation and new entries in one write. If the write fails now, the
-    /// truncation may be stored without the entries.
+    /// A node writes a truncation and new entries in one write. If the write fails now, the truncation may be stored without the
+    /// entries.
     /// </summary>
     public void OnTruncation(SimulatedNode node)
     {

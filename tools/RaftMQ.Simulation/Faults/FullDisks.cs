@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>Some disks or all disks are full for a while. Some have a little space left.</summary>
+/// <summary>Some disks or all disks are full for a while. A full disk may have a little space left.</summary>
 internal static class FullDisks
 {
     private const long TickUs = 10_000;

@@ -7,8 +7,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// A copy of the request by which a process opened its run is delayed. It reaches the leader when
-/// the next process of the node has a run.
+/// Delays a copy of the OpenRun request of a process. The copy reaches the leader after the next process of the node has opened a
+/// run.
 /// </summary>
 internal sealed class LateOpenRuns(SimulatedCluster cluster, Plan plan)
 {

@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Links stop for a while and then deliver everything that waited. In some runs several nodes are
-/// stopped one after the other (FoundationDB calls this "swizzle-clogging").
+/// Links stall for a while and then deliver all queued messages. In some simulations the links of several nodes stall one node
+/// after the other (FoundationDB calls this "swizzle-clogging").
 /// </summary>
 internal sealed class LinkStalls
 {

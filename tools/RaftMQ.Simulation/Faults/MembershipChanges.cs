@@ -6,11 +6,10 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Simulates an operator who adds, removes, replaces and moves nodes, including the leader, and
-/// transfers leadership. In half of the runs the operator waits for the end of each change. In the
-/// other half the operator does not wait, repeats some requests, and sends some to a random node.
-/// The nodes that may lose their data (<see cref="Runs.Plan.Vulnerable"/>) always stay a minority.
-/// Otherwise even a correct cluster could lose committed entries.
+/// Simulates an operator who adds, removes, replaces and moves nodes, including the leader, and transfers leadership. In half of
+/// the simulations the operator waits for the end of each change. In the other half the operator does not wait, repeats some
+/// requests, and sends some requests to a random node. The nodes that may lose their data (<see cref="Runs.Plan.Vulnerable"/>)
+/// always stay a minority. Otherwise even a correct cluster could lose committed entries.
 /// </summary>
 internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource random, bool isHasty)
 {

@@ -5,8 +5,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// All machines are without power for 20 minutes. Nothing happens in this time, so it is enough to
-/// move their wall clocks.
+/// All machines are without power for 20 minutes. Nothing happens during the outage, so only the wall clocks are advanced.
 /// </summary>
 internal static class Outages
 {

@@ -4,9 +4,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// The network is divided: at random, one node alone, the leader alone, two halves with one node
-/// that reaches both, or a ring of overlapping majorities. Half of the partitions cut only one
-/// direction. Messages are dropped silently.
+/// Partitions the network in one of five shapes: random sides, one node alone, the leader alone, two halves with one node that
+/// reaches both, or a ring of overlapping majorities. Half of the partitions cut only one direction. Messages are dropped
+/// silently.
 /// </summary>
 internal sealed class Partitions
 {

@@ -3,9 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>
-/// Processes pause for up to ten election timeouts. Their clocks continue, and their messages wait.
-/// </summary>
+/// <summary>Processes pause for up to ten election timeouts. Their clocks continue, and their messages wait.</summary>
 internal static class Pauses
 {
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)

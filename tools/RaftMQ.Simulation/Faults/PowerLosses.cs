@@ -3,9 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>
-/// The power of one machine or of all machines fails. Unsynced data is kept, lost or damaged.
-/// </summary>
+/// <summary>The power of one machine or of all machines fails. Unsynced data is kept, lost or damaged.</summary>
 internal static class PowerLosses
 {
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)

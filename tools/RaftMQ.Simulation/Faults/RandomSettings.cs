@@ -6,9 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Sizes, windows and timeouts with random values, as in FoundationDB's BUGGIFY. So situations that
-/// are very rare in production happen in every run. Each setting is changed in a quarter of the
-/// runs that change settings.
+/// Random sizes, windows and timeouts, as in FoundationDB's BUGGIFY. They make situations that are very rare in production happen
+/// in every simulation. If the fault <c>Settings</c> is on, each setting is changed with a probability of a quarter.
 /// </summary>
 internal sealed class RandomSettings
 {
@@ -62,8 +61,8 @@ internal sealed class RandomSettings
         (ShortensTurns, ShortensDiskSteps, DelaysTurns, DelaysTicks, ShortensIdleWait) =
             (DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes());
         MaxBodyBytes = Math.Min(Wal.MaxPayloadBytes / 2, Vary(200, 1, 3_000));
-        // A run writes less log than production between two snapshots. So half of all runs take
-        // snapshots, with any settings.
+        // A simulation writes less log than production writes between two snapshots. So half of all simulations take snapshots,
+        // even with default settings.
         (bool takesSnapshots, int snapshotLogBytes) = (_random.Percent(50), _random.OneOf<int>([1, 1_000, 10_000, 50_000]));
         Replica = Replica with
         {
@@ -83,13 +82,13 @@ internal sealed class RandomSettings
     /// <summary>The maximum number of inputs in one turn.</summary>
     public int MaxInputsPerTurn { get; }
 
-    /// <summary>Whether the disk does one piece of work at a time, without group commit.</summary>
+    /// <summary>Whether the disk executes one work item at a time, without group commit.</summary>
     public bool DiskTakesOne { get; }
 
     /// <summary>Whether a quarter of the turns handle only one input.</summary>
     public bool ShortensTurns { get; }
 
-    /// <summary>Whether the disk does only one piece of work in a quarter of the cases.</summary>
+    /// <summary>Whether a quarter of the disk steps execute only one work item.</summary>
     public bool ShortensDiskSteps { get; }
 
     /// <summary>Whether a quarter of the turns start late.</summary>
@@ -104,38 +103,38 @@ internal sealed class RandomSettings
     /// <summary>The maximum number of simultaneous requests on one node.</summary>
     public int MaxRequests { get; }
 
-    /// <summary>The usual maximum size of a message.</summary>
+    /// <summary>The usual maximum size of a message body.</summary>
     public int MaxBodyBytes { get; }
 
     /// <summary>How many bytes of a snapshot share a checksum.</summary>
     public int SnapshotChunkBytes { get; }
 
-    /// <summary>How many bytes of a snapshot are written between two writes.</summary>
+    /// <summary>How many bytes of a snapshot are written in one step, between other writes.</summary>
     public int SnapshotStepBytes { get; }
 
-    /// <summary>How many bytes are checked in an idle tick of the disk.</summary>
+    /// <summary>How many bytes the scrubber checks in an idle tick of the disk.</summary>
     public int ScrubStepBytes { get; }
 
-    /// <summary>For how many idle ticks the check pauses after it has read everything.</summary>
+    /// <summary>For how many idle ticks the scrubber pauses after a complete pass.</summary>
     public int ScrubRestTicks { get; }
 
-    /// <summary>
-    /// Whether a damaged folder is set aside. If not, the node waits for an empty disk.
-    /// </summary>
+    /// <summary>Whether a damaged folder is set aside. If not, the node waits for an empty disk.</summary>
     public bool AutomaticRepair { get; }
 
-    /// <summary>Whether each start of a node has another small memory budget, so that the limit of the cluster changes.</summary>
+    /// <summary>
+    /// Whether each start of a node has a different small memory budget, so that the limit of the cluster changes.
+    /// </summary>
     public bool HasLittleMemory => _random.Fork(11).Percent(20);
 
-    /// <summary>Whether request keys expire during a run.</summary>
+    /// <summary>Whether request keys expire during a simulation.</summary>
     public bool HasShortKeyWindow { get; }
 
-    /// <summary>Whether something happens in a quarter of the cases.</summary>
+    /// <summary>Draws a flag that is true in a quarter of the simulations with random settings.</summary>
     private bool DrawSometimes() => Vary(0, 1) == 1;
 
     private WalOptions DrawWal(int? segmentBytes)
     {
-        // Each write takes at least a page of 4 KiB.
+        // Each write uses at least one page of 4 KiB.
         int segment = segmentBytes ?? 1024 * Vary(64, 12, 16, 32, 128);
         return new WalOptions
         {
@@ -167,7 +166,7 @@ internal sealed class RandomSettings
         SnapshotPatienceTicks = Vary(0, 40, 200),
     };
 
-    /// <summary>A request whose answer was lost must end within the liveness phase.</summary>
+    /// <summary>A request whose response was lost must time out within the liveness phase.</summary>
     private int DrawRequestTimeout(int leaderWait, int longest)
     {
         int timeout = Math.Min(leaderWait * Vary(2, 1, 3), longest);
@@ -192,7 +191,8 @@ internal sealed class RandomSettings
             MaxMessagesPerPurge = Vary(standard.MaxMessagesPerPurge, 1, 5),
         };
 
-        // Entries are cut and clients are slowed down. These limits are drawn apart, because they matter without other settings.
+        // Low work limits cut entries and throttle clients. These limits are drawn separately, because they matter even with
+        // default settings.
         RandomSource work = _random.Fork(12);
         limits = limits with
         {
@@ -200,14 +200,14 @@ internal sealed class RandomSettings
             MaxWorkPerRequest = work.Percent(10) ? 250 : standard.MaxWorkPerRequest,
         };
 
-        // Work is left over for long only if all budgets are small together.
+        // Work stays pending for long only if all budgets are small together.
         bool hasLeastWork = _isOn && _random.Fork(4).Percent(40);
         return hasLeastWork ? limits with { WorkPerRequest = 0, WorkPerMessage = 0, WorkPerAdvance = 4 } : limits;
     }
 
     /// <summary>
-    /// The standard value, or one of the others in a quarter of the cases. The same random numbers
-    /// are drawn if settings are not changed.
+    /// The standard value, or in a quarter of the cases one of the other values. The same random numbers are drawn if random
+    /// settings are off.
     /// </summary>
     private int Vary(int standard, params ReadOnlySpan<int> others)
     {

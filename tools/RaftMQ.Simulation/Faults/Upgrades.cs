@@ -5,9 +5,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// An operator upgrades one node after the other, in some runs not all of them. Sometimes a node
-/// goes back to the older program, even when it is too late. Then the node refuses the cluster, and
-/// the operator upgrades it again.
+/// An operator upgrades one node after the other; some simulations skip a node. Sometimes a node is downgraded, even after the
+/// cluster version has risen. Then the node refuses the cluster, and the operator upgrades the node again.
 /// </summary>
 internal static class Upgrades
 {

@@ -2,12 +2,11 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Simulation.Histories;
 
-/// <summary>
-/// What clients saw and what the cluster committed. The checks of a finished run use only this.
-/// </summary>
+/// <summary>What clients saw and what the cluster committed: the only input of the checks after a simulation.</summary>
 /// <param name="Operations">All attempts, in order of invocation.</param>
-/// <param name="Entries">The committed entries for the queues, in order of index. The settings of
-/// the first entry come first.</param>
+/// <param name="Entries">
+/// The committed entries for the queues, in order of index. The settings of the first entry come first.
+/// </param>
 public sealed record History(IReadOnlyList<Operation> Operations, IReadOnlyList<CommittedEntry> Entries);
 
 /// <summary>A problem that a check found.</summary>

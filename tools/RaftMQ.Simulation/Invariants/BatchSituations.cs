@@ -8,8 +8,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Counts batches that reach a leader twice or before the previous batch, and transactions that are
-/// sent again in a later term.
+/// Counts batches that reach a leader twice or before the previous batch, and transactions that are resent in a later term.
 /// </summary>
 internal sealed class BatchSituations(SituationCounts situations)
 {

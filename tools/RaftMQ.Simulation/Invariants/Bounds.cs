@@ -3,8 +3,7 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// The memory use of a server is bounded (I21): uncommitted entries, messages that are being sent,
-/// waiting reads.
+/// Checks that the memory use of a server is bounded (I21): uncommitted entries, messages in flight, pending reads.
 /// </summary>
 internal sealed class Bounds(Findings findings, RaftOptions options, int maxPayloadBytes)
 {
@@ -44,7 +43,7 @@ internal sealed class Bounds(Findings findings, RaftOptions options, int maxPayl
 
         foreach (PeerProgress peer in core.Peers)
         {
-            // This uses the log between the two indexes, and not the leader's own count.
+            // Compute the bytes from the log between the two indexes, and do not trust the leader's own count.
             long bytes = peer.IsReplicating
                 ? observed.Given.BytesUpTo(peer.NextIndex.Value - 1) - observed.Given.BytesUpTo(peer.MatchIndex.Value) : 0;
             if (peer.InFlightAppends > options.MaxInFlightAppends || bytes > options.MaxInFlightBytes + _largestMessage)

@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// The votes, entries and commits of one cluster. A run usually has one cluster. It has more if a
-/// node gave up its first entry.
+/// The votes, entries and commits of one cluster. A simulation has more than one cluster only if a node abandoned its first
+/// entry.
 /// </summary>
 internal sealed class ClusterHistory
 {
@@ -21,9 +21,8 @@ internal sealed class ClusterHistory
     public ClusterId Name { get; }
 
     /// <summary>
-    /// The log time in milliseconds of an entry, and the simulated time at which it was proposed:
-    /// of the first entry, or of the last one that jumped to the time of a majority. Later log
-    /// times follow the clocks from there.
+    /// The base from which log time follows the clocks: the log time of an entry in milliseconds, and the simulated time of its
+    /// proposal. The base is the first entry, or the last entry that jumped to the time of a majority.
     /// </summary>
     public (long StampMs, long At)? TimeBase { get; set; }
 

@@ -4,9 +4,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// The committed log of the cluster. Committed entries never change and are never removed (I6, I7).
-/// They were durable on a majority of the current configuration when their leader committed them
-/// (I9). Every later leader has them (I5).
+/// The committed log of the cluster. Committed entries never change and are never removed (I6, I7). An entry was durable on a
+/// majority of the current configuration when its leader committed it (I9). Every later leader has the entry (I5).
 /// </summary>
 internal sealed class CommittedLog(Findings findings, KnownEntries known)
 {
@@ -28,18 +27,13 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     public ulong TermAt(ulong index) =>
         index == 0 ? 0 : index <= Last ? _entries[(int)index - 1].Term.Value : ObservedLog.NoEntry;
 
-    /// <summary>
-    /// The term in which a leader committed an entry. It may be later than that of the entry.
-    /// </summary>
+    /// <summary>The term in which a leader committed an entry, which may be later than the entry's own term.</summary>
     public ulong TermOfCommit(ulong index) =>
         _committedIn[_committedIn.FindLastIndex(commit => commit.Index < index) + 1].Term;
 
     /// <summary>The commit index of a node has changed.</summary>
-    /// <param name="core">The node's Raft core.</param>
-    /// <param name="server">The server.</param>
     /// <param name="from">The previous commit index.</param>
-    /// <param name="ledIn">The term in which the node was the leader; 0 if it was a
-    /// follower.</param>
+    /// <param name="ledIn">The term in which the node was the leader; 0 if it was a follower.</param>
     public void Observe(RaftCore core, ServerId server, ulong from, ulong ledIn)
     {
         ulong to = core.CommitIndex.Value;
@@ -49,7 +43,7 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
             findings.Checks++;
             if (index < core.Log.Base.Index.Value)
             {
-                // The last entry of a snapshot is compared below, and so is its state.
+                // The last entry of the snapshot is compared below. The state of the snapshot is checked, too.
                 continue;
             }
 
@@ -102,9 +96,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     }
 
     /// <summary>
-    /// A server removes entries from its log. None of them may be committed. There is one
-    /// exception: the server follows a leader of an earlier term and has not heard of the term in
-    /// which the entries were committed.
+    /// A server truncates its log. No truncated entry may be committed. There is one exception: the server follows a leader of an
+    /// earlier term and has not heard of the term in which the entries were committed.
     /// </summary>
     public void RequireNot(ObservedServer observed, ulong from)
     {
@@ -123,8 +116,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     }
 
     /// <summary>
-    /// A server installs a snapshot. It must contain only committed entries, and the log entries
-    /// that it removes after its end must not be committed.
+    /// A server installs a snapshot. The snapshot must contain only committed entries, and the discarded log entries after the
+    /// snapshot must not be committed.
     /// </summary>
     public void RequireSnapshot(ObservedServer observed, LogPosition snapshot)
     {

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Checks configurations (I10, thesis chapter 4). A configuration is in force while it is in the
-/// log. At most one is uncommitted, and each is one step from the previous one.
+/// Checks configurations (I10, thesis chapter 4). A configuration is in force while it is in the log. At most one configuration
+/// is uncommitted, and each configuration is one step from its predecessor.
 /// </summary>
 internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations observations)
 {
@@ -19,8 +19,8 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
     }
 
     /// <summary>
-    /// The last committed configuration, and all later ones that may be in the log of a node. It is
-    /// empty before the first commit.
+    /// The last committed configuration, and all later configurations that may be in the log of a node. Empty before the first
+    /// commit.
     /// </summary>
     public Membership[] MayBeInForce()
     {
@@ -70,7 +70,7 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
         }
     }
 
-    /// <summary>The configuration that a Raft core uses is the last one in its log.</summary>
+    /// <summary>A Raft core must use the last configuration in its log.</summary>
     public void RequireInForce(RaftCore core, ObservedServer observed)
     {
         IReadOnlyList<(ulong Index, Membership Membership)> configurations = observed.Given.Configurations;
@@ -110,8 +110,8 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
         joint.OldVoters.Any(voter => voter.Node == incoming.Node);
 
     /// <summary>
-    /// A new voter has what was committed two rounds of catching up ago (thesis §4.2.1). So a
-    /// majority that needs it can commit.
+    /// A new voter must have the entries that were committed two catch-up rounds ago (thesis §4.2.1), so that a majority with the
+    /// new voter can commit.
     /// </summary>
     private void RequireLog(RaftCore core, ObservedServer leader, Membership before, Membership next)
     {

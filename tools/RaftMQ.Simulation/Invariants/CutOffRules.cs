@@ -6,10 +6,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// No leader ends the run of a process that may still serve its connections (I25). A replaced
-/// leader may propose that, but never commits it. The rule needs clocks with the same rate.
+/// No leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose such an entry,
+/// but never commits the entry. The rule needs clocks with the same rate.
 /// </summary>
-/// <param name="cluster">The simulated cluster.</param>
 internal sealed class CutOffRules(SimulatedCluster cluster)
 {
     private (LogPosition Entry, uint Node)? _tooEarly;

@@ -6,15 +6,13 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Follows everything that a node writes to its disk. A node learns that data is durable only if it
-/// is (I8).
+/// Observes everything that a node writes to its disk. Only durable data is reported to the node as durable (I8).
 /// </summary>
 internal sealed class DiskRules(
     SimulatedCluster cluster, Observations observations, ConfigurationRules configurations, LeaderRules leaders)
 {
     /// <summary>
-    /// The disk gets a write: terms rise (I3), entries match (I4), committed entries are
-    /// not removed (I7).
+    /// Checks a write that is passed to the disk: terms rise (I3), entries match (I4), committed entries are not removed (I7).
     /// </summary>
     public void OnGiven(SimulatedNode node, LogWrite write)
     {

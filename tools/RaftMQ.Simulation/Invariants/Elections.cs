@@ -2,10 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>
-/// All votes and all leaders. A server votes once in a term (I2), and a term has at most one leader
-/// (I1).
-/// </summary>
+/// <summary>All votes and all leaders. A server votes once in a term (I2), and a term has at most one leader (I1).</summary>
 internal sealed class Elections(Findings findings)
 {
     private readonly Dictionary<(ServerId Voter, ulong Term), ServerId> _votes = [];
@@ -14,7 +11,7 @@ internal sealed class Elections(Findings findings)
     /// <summary>The highest term that had a leader.</summary>
     public ulong HighestLed { get; private set; }
 
-    /// <summary>The leader of a term, if one was seen.</summary>
+    /// <summary>The leader of a term, or null if no leader was seen.</summary>
     public ServerId? LeaderOf(ulong term) => _leaders.TryGetValue(term, out ServerId leader) ? leader : null;
 
     /// <summary>A vote was sent, or is written to the disk.</summary>

@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Counts what ends by itself: queues, isolation, and the time to live. No result shows this, so it
-/// compares the state before and after each entry.
+/// Counts expiries: of queues, of isolation, and of the time to live. No result shows an expiry, so the class compares the state
+/// before and after each entry.
 /// </summary>
 internal sealed class ExpirySituations(SituationCounts situations, QueueEngine machine)
 {

@@ -6,9 +6,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>
-/// A node reports damage or a failure of its disk only if there was one (I20, I22).
-/// </summary>
+/// <summary>A node reports disk damage or a disk failure only if the damage or failure really happened (I20, I22).</summary>
 internal sealed class FailureCauses(SimulatedNode node, SimulatedCluster cluster)
 {
     private long _failuresBefore;
@@ -17,8 +15,7 @@ internal sealed class FailureCauses(SimulatedNode node, SimulatedCluster cluster
     public void OnStarting() => _failuresBefore = node.Disk.Failures;
 
     /// <summary>
-    /// A process may end because of its disk only if the disk has failed since the process started,
-    /// cannot be read, or is full.
+    /// A process may end because of its disk only if the disk has failed since the process started, cannot be read, or is full.
     /// </summary>
     public void Require(Exception failure)
     {
@@ -31,9 +28,9 @@ internal sealed class FailureCauses(SimulatedNode node, SimulatedCluster cluster
         }
     }
 
-    /// <summary>Whether the disk was damaged. If it was not, this is reported.</summary>
+    /// <summary>Whether the disk was damaged. Reports a violation of I20 if the disk is intact.</summary>
     /// <param name="damage">What the node has found.</param>
-    /// <param name="what">What the node does because of it.</param>
+    /// <param name="what">The node's reaction, for the error message.</param>
     public bool IsExplained(StorageDamagedException damage, string what)
     {
         cluster.Findings.Checks++;

@@ -3,9 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Every entry that was in any log. An index and a term identify one entry and everything before it
-/// (I4). So the same pair must always have the same content and the same previous term. By
-/// induction this is the Log Matching Property of §5.3.
+/// Every entry that was in any log. An index and a term identify one entry and all earlier entries (I4). So the same pair must
+/// always have the same content and the same previous term. By induction this is the Log Matching Property of §5.3.
 /// </summary>
 internal sealed class KnownEntries(Findings findings)
 {

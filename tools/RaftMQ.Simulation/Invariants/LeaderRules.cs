@@ -8,22 +8,20 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A term has one leader (I1), which has everything that was committed (I5). A leader without
-/// answers of a majority steps down (I19, thesis §6.2). Its log times follow its clock, because
-/// request keys expire by them (I18).
+/// A term has one leader (I1), which has everything that was committed (I5). A leader without responses from a majority steps
+/// down (I19, thesis §6.2). A leader's log times follow its clock, because request keys expire by log time (I18).
 /// </summary>
 internal sealed class LeaderRules(SimulatedCluster cluster, Observations observations)
 {
     /// <summary>
-    /// The maximum speed of log time, in milliseconds per second: twice that of a clock that is a
-    /// fifth too fast.
+    /// The maximum speed of log time, in milliseconds per second: twice the speed of a clock that is 20 % too fast.
     /// </summary>
     private const int FastestPacePerThousand = 2_400;
 
     /// <summary>The maximum step of the wall clock, plus a pause or two.</summary>
     private const long LargestStepMs = 4_000_000;
 
-    /// <summary>How old the report of a clock may be when log time jumps to it.</summary>
+    /// <summary>The maximum age of a clock report to which log time may jump.</summary>
     private const int OldestReportMs = 10_000;
 
     /// <summary>When a leader last appended a command, in simulated microseconds.</summary>
@@ -130,8 +128,8 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
             return;
         }
 
-        // Only the next command shows a jump. Since the jump, log time may have advanced at its
-        // highest speed, and the leader may have added a configuration to its log.
+        // A jump is visible only in the next command. Since the jump, log time may have advanced at its highest speed, and the
+        // leader may have added a configuration to its log.
         long timeMs = entry.Time.Milliseconds;
         if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs - advanceMs)))
         {
@@ -155,7 +153,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
 
     private void CountLeadership(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history)
     {
-        // Late votes can elect a node in an old term. Such a node replaces nobody, because a majority has left its term.
+        // Late votes can elect a node in an old term. This election is no leader change, because a majority has left the term.
         if (core.CurrentTerm > history.NewestLedTerm)
         {
             history.NewestLedTerm = core.CurrentTerm;
@@ -186,8 +184,8 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
     }
 
     /// <summary>
-    /// The creator of a cluster starts log time with its wall clock. The clock may have changed
-    /// since its last tick, or the process was paused.
+    /// The creator of a cluster starts log time from its wall clock. The clock may have jumped since the last tick, or the
+    /// process may have been paused.
     /// </summary>
     private void RequireNow(SimulatedNode creator, in LogEntry bootstrap)
     {

@@ -4,31 +4,31 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>One delivery of a message, and what the committed log says about it.</summary>
+/// <summary>One delivery of a message, and the history of the delivery in the committed log.</summary>
 /// <param name="delivery">The message and its holder.</param>
-/// <param name="index">The entry that handed it out.</param>
+/// <param name="index">The index of the entry that delivered the message.</param>
 internal sealed class Lease(Delivery delivery, ulong index)
 {
     public Delivery Delivery => delivery;
 
     public ulong Index => index;
 
-    /// <summary>The name of the queue; null if the same entry deleted it.</summary>
+    /// <summary>The name of the queue; null if the same entry deleted the queue.</summary>
     public QueueName? Queue { get; init; }
 
-    /// <summary>The session of its consumer; 0 for none.</summary>
+    /// <summary>The session of the consumer; 0 for none.</summary>
     public ulong Session { get; init; }
 
-    /// <summary>The nonce of the process that has its consumer; null for none.</summary>
+    /// <summary>The nonce of the consumer's process; null for none.</summary>
     public ulong? Process { get; init; }
 
     /// <summary>The deadline in milliseconds of log time.</summary>
     public long UntilMs { get; set; } = long.MaxValue;
 
-    /// <summary>The entry that ended it because of the deadline; 0 for none.</summary>
+    /// <summary>The index of the entry in which the lease expired; 0 for none.</summary>
     public ulong ExpiredAt { get; set; }
 
-    /// <summary>The settle that ended it, and the run that sent this settle.</summary>
+    /// <summary>The outcome of the settle that ended the lease, and the run that sent the settle.</summary>
     public (SettleOutcome Outcome, uint Run)? End { get; set; }
 
     /// <summary>The next delivery of the same message.</summary>

@@ -6,8 +6,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A message has one holder at a time, and only the receipt of its last delivery settles it (I15).
-/// Deliverys are numbered 1, 2, 3 (I16). These checks need no model of the engine.
+/// A message has one holder at a time, and only the receipt of the last delivery settles the message (I15). Delivery counts go 1,
+/// 2, 3 (I16). These checks need no model of the engine.
 /// </summary>
 internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 {
@@ -20,17 +20,14 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 
     public Lease? Find(uint queue, Receipt receipt) => _all.GetValueOrDefault((queue, receipt));
 
-    /// <summary>The delivery before this one; null if it is the first.</summary>
+    /// <summary>The previous delivery of the same message; null for the first delivery.</summary>
     public Lease? Before(in Delivery delivery) =>
         Find(delivery.Queue, new Receipt(delivery.Position, delivery.Message.DeliveryCount - 1));
 
-    /// <summary>What a consumer got, in order. Simulated clients use each number once.</summary>
+    /// <summary>The deliveries to a consumer, in order. Simulated clients never reuse a consumer id.</summary>
     public IReadOnlyList<Lease> OfConsumer(uint id) => _byConsumer.GetValueOrDefault(id) ?? [];
 
-    /// <summary>
-    /// An entry was applied. Its receipts are those of earlier entries, so settles are checked
-    /// first.
-    /// </summary>
+    /// <summary>An entry was applied. Its receipts come from earlier entries, so settles are checked first.</summary>
     public void OnApplied(IReadOnlyList<IOperation> operations, EngineResults results)
     {
         (IOperation Operation, RequestResult Result)[] done =
@@ -86,7 +83,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         var receipt = new Receipt(delivery.Position, delivery.Message.DeliveryCount);
         (Lease? same, Lease? before) = (Find(delivery.Queue, receipt), Before(delivery));
 
-        // A repeated take gets its messages again, with the same numbers.
+        // A retried receive returns its messages again, with the same delivery counts.
         bool isRepeated = Holder.IsReceive(delivery.Holder) && same?.Delivery.Holder == delivery.Holder;
         if (same is null ? before is null && receipt.DeliveryCount != 1 : !isRepeated)
         {

@@ -3,29 +3,28 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Counts majorities from the list of members alone. It does not use <see cref="Quorum"/> and
-/// <see cref="Membership.MayBeFollowedBy"/>, because it checks them.
+/// Counts majorities from the list of members alone. The class does not use <see cref="Quorum"/> and
+/// <see cref="Membership.MayBeFollowedBy"/>, because they are the code under test.
 /// </summary>
 internal static class Majorities
 {
     /// <summary>
-    /// Whether these servers are more than half of the old voters and more than half of the new
-    /// ones (thesis §4.3).
+    /// Whether the included servers are more than half of the old voters and more than half of the new voters (thesis §4.3).
     /// </summary>
     public static bool IsMajority(Membership membership, Func<ServerId, bool> includes) =>
         IsMajority(membership, Suffrage.Outgoing, includes) && IsMajority(membership, Suffrage.Incoming, includes);
 
     /// <summary>
-    /// Whether every majority of one configuration shares a server with every majority of the
-    /// other. A joint configuration needs two majorities. One of them is enough for this.
+    /// Whether every quorum of one configuration intersects every quorum of the other. A joint configuration needs two
+    /// majorities, so an intersection with either majority is enough.
     /// </summary>
     public static bool AlwaysMeet(Membership one, Membership other) =>
         AlwaysMeet(Old(one), Old(other)) || AlwaysMeet(Old(one), New(other)) || AlwaysMeet(New(one), Old(other))
         || AlwaysMeet(New(one), New(other));
 
     /// <summary>
-    /// Whether every majority of the old voters of a joint configuration shares a server with every
-    /// majority of the new ones. Then one of the two majorities would be enough.
+    /// Whether every majority of the old voters of a joint configuration intersects every majority of the new voters. Then one of
+    /// the two majorities would be enough.
     /// </summary>
     public static bool OldAndNewAlwaysMeet(Membership joint) => AlwaysMeet(Old(joint), New(joint));
 
@@ -46,8 +45,8 @@ internal static class Majorities
     }
 
     /// <summary>
-    /// Two majorities without a common server need enough servers: each takes those that only its
-    /// own set has, and they divide the common ones.
+    /// To be disjoint, each majority first uses the servers that only its own set has. The majorities must intersect if the
+    /// common servers are too few to complete both.
     /// </summary>
     private static bool AlwaysMeet(ServerId[] one, ServerId[] other)
     {

@@ -5,10 +5,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>
-/// A node confirms only what is durable (I8, Figure 2: "updated on stable storage before
-/// responding").
-/// </summary>
+/// <summary>A node acknowledges only what is durable (I8, Figure 2: "updated on stable storage before responding").</summary>
 internal sealed class MessageRules(SimulatedCluster cluster, Observations observations, LeaderRules leaders)
 {
     private readonly VoteRequests _voteRequests = new(cluster.Situations);
@@ -93,9 +90,8 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
     }
 
     /// <summary>
-    /// An acknowledgement must name a durable entry. An acknowledgement of an earlier term may be
-    /// sent after a later leader has replaced the entry. This is safe: the earlier leader has no
-    /// majority without the voters of the later leader.
+    /// An acknowledgement must name a durable entry. An acknowledgement of an earlier term may be sent after a later leader has
+    /// replaced the entry. This is safe: the earlier leader has no majority without the voters of the later leader.
     /// </summary>
     private void RequireHeld(SimulatedNode node, ObservedServer observed, ClusterHistory history, AppendEntriesResponse response)
     {

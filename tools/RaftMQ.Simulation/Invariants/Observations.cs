@@ -3,15 +3,13 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>
-/// What was observed of each incarnation of a node and of each cluster. All rules share it.
-/// </summary>
+/// <summary>The observed state of each incarnation of a node and of each cluster, shared by all rules.</summary>
 internal sealed class Observations(SimulatedCluster cluster)
 {
     private readonly Dictionary<ServerId, ObservedServer> _servers = [];
     private readonly Dictionary<ClusterId, ClusterHistory> _histories = [];
 
-    /// <summary>The cluster that has committed something, or before that the first one.</summary>
+    /// <summary>The cluster that has committed something; before the first commit, the first cluster.</summary>
     public ClusterHistory? Cluster { get; private set; }
 
     public ObservedServer StateOf(SimulatedNode node) => StateOf(node.Replica!.Identity.Server);
@@ -41,7 +39,7 @@ internal sealed class Observations(SimulatedCluster cluster)
         return history;
     }
 
-    /// <summary>A vote counts once it is durable (I2). Before that it was never sent.</summary>
+    /// <summary>A vote counts once it is durable (I2). A vote that is not durable was never sent.</summary>
     public void RecordVote(ObservedServer observed, ClusterId name)
     {
         if (observed.Durable.HardState is { VotedFor: { } candidate } state)
@@ -50,9 +48,7 @@ internal sealed class Observations(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>
-    /// A leader has committed something. No other cluster may have committed anything (I14).
-    /// </summary>
+    /// <summary>A leader has committed something. No other cluster may have committed anything (I14).</summary>
     public void RequireOneCluster(ClusterHistory history)
     {
         cluster.Findings.Checks++;

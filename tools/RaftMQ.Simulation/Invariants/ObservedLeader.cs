@@ -3,11 +3,9 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// One term of a leader: which followers answered and when, the log times that it used, and its
-/// commits.
+/// One term of a leader: which followers responded and when, the log times that the leader used, and its commits.
 /// </summary>
-/// <param name="term">The term.</param>
-/// <param name="tick">The tick at which it started.</param>
+/// <param name="tick">The tick at which the leadership started.</param>
 /// <param name="memoryTicks">For how many ticks commits are remembered.</param>
 internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
 {
@@ -19,16 +17,15 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
 
     public Term Term { get; } = term;
 
-    /// <summary>The leader handles an answer to a message of this term.</summary>
+    /// <summary>The leader handles a response to a message of this term.</summary>
     public void RecordResponse(ServerId server, long atTick) => _heardAtTick[server] = atTick;
 
-    /// <summary>The commit index so many ticks ago; zero in the first ticks of the term.</summary>
+    /// <summary>The commit index <paramref name="ticks"/> ticks ago; zero in the first ticks of the term.</summary>
     public LogIndex CommittedBefore(int ticks) =>
         _committedAtTicks.Count >= ticks ? _committedAtTicks.ElementAt(_committedAtTicks.Count - ticks) : LogIndex.Zero;
 
     /// <summary>
-    /// A tick. The time before the first tick after the first log time may be counted in that log
-    /// time already.
+    /// Records a tick. The first log time may already include the time up to the next tick, so this tick raises its upper bound.
     /// </summary>
     public void Tick(long ticks, long monotonicMs, LogIndex committed)
     {
@@ -45,7 +42,7 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     }
 
     /// <summary>
-    /// Whether a majority has responded within so many ticks, or the term is younger.
+    /// Whether a majority has responded within <paramref name="withinTicks"/>, or the term began within this time.
     /// </summary>
     public bool HasMajority(Membership membership, ServerId self, long now, int withinTicks)
     {
@@ -58,18 +55,15 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
             membership, voter => voter == self || (_heardAtTick.TryGetValue(voter, out long at) && now - at <= withinTicks));
     }
 
-    /// <summary>Log time has jumped. Later times are compared with this one.</summary>
+    /// <summary>Log time has jumped. Later log times are compared with the new time.</summary>
     public void Jump(long ticks, long stampMs, long earliestMs, long latestMs) =>
         (_firstStampAfterTick, _firstStamp) = (ticks, (stampMs, earliestMs, latestMs));
 
     /// <summary>
-    /// Whether a log time fits the monotonic clock: it advances at between half and twice the speed
-    /// of the clock.
+    /// Whether a log time matches the monotonic clock: log time advances at between half and twice the speed of the clock.
     /// </summary>
-    /// <param name="stampMs">The log time.</param>
-    /// <param name="earliestMs">The clock at the tick before the last one. The log time is not
-    /// older.</param>
-    /// <param name="latestMs">The clock at the last tick. The log time is not newer.</param>
+    /// <param name="earliestMs">The clock at the second-to-last tick. The log time was not read earlier.</param>
+    /// <param name="latestMs">The clock at the last tick. The log time was not read later.</param>
     public bool IsInTime(long stampMs, long earliestMs, long latestMs)
     {
         _firstStamp ??= (stampMs, earliestMs, latestMs);

@@ -18,7 +18,7 @@ internal sealed class ObservedLog
 
     public ulong LastTerm => _terms.Count == 0 ? 0 : _terms[^1];
 
-    /// <summary>All configurations in the log. The last one is in force.</summary>
+    /// <summary>All configurations in the log. The last configuration is in force.</summary>
     public IReadOnlyList<(ulong Index, Membership Membership)> Configurations => _configurations;
 
     public ulong TermAt(ulong index) => index == 0 ? 0 : index <= Last ? _terms[(int)index - 1] : NoEntry;
@@ -41,7 +41,7 @@ internal sealed class ObservedLog
     }
 
     /// <summary>Removes the entries from an index on.</summary>
-    /// <returns>Whether there was a configuration among them.</returns>
+    /// <returns>Whether a configuration was removed.</returns>
     public bool TruncateFrom(ulong index)
     {
         _bytes.RemoveRange((int)index - 1, (int)(Last - index) + 1);
@@ -50,8 +50,7 @@ internal sealed class ObservedLog
     }
 
     /// <summary>
-    /// A snapshot replaces the log. The log contains the committed entries up to the end of the
-    /// snapshot, and nothing after it.
+    /// A snapshot replaces the log. Afterwards the log has exactly the committed entries up to the end of the snapshot.
     /// </summary>
     public void Install(LogPosition snapshot, CommittedLog committed)
     {
@@ -65,8 +64,8 @@ internal sealed class ObservedLog
     }
 
     /// <summary>
-    /// Whether recovery found exactly this log. Of the configurations before its start it has the
-    /// first one and the one in force.
+    /// Whether recovery found exactly this log. Of the configurations before the log start, recovery keeps only the first
+    /// configuration and the configuration in force.
     /// </summary>
     public bool Equals(RecoveredLog recovered)
     {

@@ -5,11 +5,11 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// What one incarnation has written to its disk, and what is durable there. It is derived from the
-/// writes and the syncs, and not from what the node says.
+/// What one incarnation has written to its disk, and what is durable there. The state is derived from the writes and the syncs,
+/// and not from what the node reports.
 /// </summary>
 /// <param name="server">The incarnation.</param>
-/// <param name="memoryTicks">For how many ticks its commits as a leader are remembered.</param>
+/// <param name="memoryTicks">For how many ticks the server's commits as a leader are remembered.</param>
 internal sealed class ObservedServer(ServerId server, int memoryTicks)
 {
     private readonly Queue<(ulong WriteId, WalWrite Records)> _underWay = new();
@@ -17,23 +17,23 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public ServerId Server { get; } = server;
 
-    /// <summary>Everything that was given to the disk.</summary>
+    /// <summary>Everything that was passed to the disk.</summary>
     public ObservedLog Given { get; } = new();
 
     /// <summary>Everything that is durable.</summary>
     public ObservedLog Durable { get; } = new();
 
-    /// <summary>Everything that the node knows to be durable. It must not confirm more.</summary>
+    /// <summary>Everything that the node knows to be durable. The node must not acknowledge more.</summary>
     public ObservedLog Reported { get; } = new();
 
-    /// <summary>Whether its damaged folder was set aside. Then it must not return.</summary>
+    /// <summary>Whether the damaged folder was set aside. Then this incarnation must not return.</summary>
     public bool IsSetAside { get; set; }
 
-    /// <summary>Whether its node lost the disk of an incarnation that was a voter.</summary>
+    /// <summary>Whether the previous incarnation of the node was a voter and lost its disk.</summary>
     public bool PreviousWasVoter { get; set; }
 
     /// <summary>
-    /// In this process: the highest commit index and applied index, and the last term that it led.
+    /// The highest commit index of the current process. The next three properties also restart with each process.
     /// </summary>
     public ulong CommitSeen { get; set; }
 
@@ -43,12 +43,12 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public Role RoleSeen { get; set; }
 
-    /// <summary>The term that it leads now or led last in this process.</summary>
+    /// <summary>The current or last leadership of the current process.</summary>
     public ObservedLeader? Leader { get; private set; }
 
     /// <summary>
-    /// How many ticks it has handled, and how many of them were checked. Then the monotonic clock
-    /// at the last two ticks.
+    /// The number of handled ticks. <see cref="TicksSeen"/> counts the checked ticks. <see cref="TickMs"/> and
+    /// <see cref="TickBeforeMs"/> are the monotonic clock at the last two ticks.
     /// </summary>
     public long Ticks { get; set; }
 
@@ -58,12 +58,10 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public long TickBeforeMs { get; set; }
 
-    /// <summary>The latest time that its wall clock has shown.</summary>
+    /// <summary>The latest time that the server's wall clock has shown.</summary>
     public long LatestWallMs { get; set; }
 
-    /// <summary>
-    /// The last configuration in the log and the one in force, at the last comparison.
-    /// </summary>
+    /// <summary>The last configuration in the log at the last comparison with <see cref="MembershipInForce"/>.</summary>
     public Membership? MembershipSeen { get; set; }
 
     public Membership? MembershipInForce { get; set; }
@@ -75,12 +73,11 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     public ulong LastBefore { get; set; }
 
     /// <summary>
-    /// The snapshot whose last piece was given to the disk. After a crash it may or may not be
-    /// installed.
+    /// The snapshot whose last piece was passed to the disk. After a crash the snapshot may or may not be installed.
     /// </summary>
     public LogPosition? Installing { get; set; }
 
-    /// <summary>It is the leader of a term.</summary>
+    /// <summary>Records that the server leads a term.</summary>
     public void Lead(Term term)
     {
         if (Leader?.Term != term)
@@ -91,7 +88,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public void Give(ulong write, in WalWrite records) => _underWay.Enqueue((write, records));
 
-    /// <summary>All writes up to this one are durable.</summary>
+    /// <summary>All writes up to <paramref name="write"/> are durable.</summary>
     public void OnSynced(ulong write)
     {
         while (_underWay.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
@@ -101,8 +98,8 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
     }
 
-    /// <summary>The node is about to learn that all writes up to this one are durable.</summary>
-    /// <returns>False if some of them are not.</returns>
+    /// <summary>The node is about to learn that all writes up to <paramref name="write"/> are durable.</summary>
+    /// <returns>False if any of the writes is not durable.</returns>
     public bool OnReported(ulong write)
     {
         ulong last = 0;
@@ -117,13 +114,12 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     }
 
     /// <summary>
-    /// A new process starts with what recovery found. This must be everything that was durable, and
-    /// then the records that were being written, up to some point, in their order.
+    /// A new process starts with what recovery found. Recovery must find everything that was durable, followed by a prefix of the
+    /// records that were being written.
     /// </summary>
     /// <param name="recovered">What recovery found.</param>
     /// <param name="committed">The committed log.</param>
-    /// <param name="hasTermWithoutLog">Whether the term or vote of a write was found, but not all
-    /// of its log entries.</param>
+    /// <param name="hasTermWithoutLog">Whether the term or vote of a write was found, but not all of its log entries.</param>
     /// <returns>False if recovery found anything else.</returns>
     public bool StartProcess(RecoveredLog recovered, CommittedLog committed, out bool hasTermWithoutLog)
     {
@@ -148,9 +144,8 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     }
 
     /// <summary>
-    /// Whether the disk was installing a snapshot. Then recovery finds the old or the new log. Of
-    /// the writes that were being written only the term and the vote remain, because a new log
-    /// starts with them.
+    /// Whether the recovered log matches an interrupted snapshot installation, after which recovery finds the old or the new log.
+    /// Of the unfinished writes only the term and the vote remain, because a new log starts with term and vote.
     /// </summary>
     private bool IsInstalling(LogPosition snapshot, RecoveredLog recovered, CommittedLog committed)
     {
@@ -193,9 +188,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
     }
 
-    /// <summary>
-    /// Adds the records of a write one by one, until the result is what recovery found.
-    /// </summary>
+    /// <summary>Adds the records of a write one by one, until the result is what recovery found.</summary>
     private bool ApplyUntil(in WalWrite records, RecoveredLog recovered, out bool lacksLog)
     {
         if (records.HardState is { } state)

@@ -6,7 +6,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>Counts rare situations of the queues that the committed log shows.</summary>
+/// <summary>Counts rare situations of the queues that are visible in the committed log.</summary>
 internal sealed class QueueSituations(SituationCounts situations, CommittedLog committed, QueueEngine machine, LeaseRules leases)
 {
     private readonly SettleSituations _settles = new(situations, machine, leases);
@@ -16,7 +16,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
     private long _parked;
     private long _moved;
 
-    /// <summary>Whether a request has left work that its budget did not allow.</summary>
+    /// <summary>Whether a request ran out of budget and left pending work.</summary>
     public static bool HasWorkLeft(QueueEngine queues) =>
         queues.State.VirtualHosts.States.Any(host => queues.State.Queues.NextWithWork(host) is not null);
 
@@ -83,7 +83,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
                 situations.Count(Situation.DeadLetterHeadersRead);
                 break;
             case OpenRun open when result.Refusal == Refusal.None:
-                // A process opens a second run only if its first one was ended.
+                // A process opens a second run only if its first run was ended.
                 situations.CountIf(!_processesWithRuns.Add(open.Nonce), Situation.LiveRunEnded);
                 break;
             case OpenRun open when _processesWithRuns.Contains(open.Nonce):

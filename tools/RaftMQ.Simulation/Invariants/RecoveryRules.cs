@@ -6,19 +6,13 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>
-/// Recovery finds everything that was durable, and only data that was written (I3, I20).
-/// </summary>
+/// <summary>Recovery finds everything that was durable, and only data that was written (I3, I20).</summary>
 internal sealed class RecoveryRules(SimulatedCluster cluster, Observations observations)
 {
-    /// <summary>
-    /// The folder of an incarnation was set aside. This incarnation must not return.
-    /// </summary>
+    /// <summary>The folder of an incarnation was set aside. This incarnation must not return.</summary>
     public void OnSetAside(ServerId server) => observations.StateOf(server).IsSetAside = true;
 
-    /// <summary>
-    /// The files that were set aside are about to be deleted. The node must be a voter again (I20).
-    /// </summary>
+    /// <summary>The files that were set aside are about to be deleted. The node must be a voter again (I20).</summary>
     public void OnAsideRemoval(SimulatedNode node)
     {
         cluster.Findings.Checks++;
@@ -52,9 +46,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         }
     }
 
-    /// <summary>
-    /// A folder was opened only for this check. It reads every entry of the log from the disk.
-    /// </summary>
+    /// <summary>Checks a folder that was opened only for this check: reads every entry of the log from the disk.</summary>
     public void RequireWhole(SimulatedNode node, ReplicaFolder folder)
     {
         ObservedServer observed = StartProcess(node, folder, out _);
@@ -117,9 +109,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         return observed;
     }
 
-    /// <summary>
-    /// A snapshot restores the committed state at its index, and this index was durable (I11).
-    /// </summary>
+    /// <summary>A snapshot restores the committed state at its index, and this index was durable (I11).</summary>
     private void CompareRestored(ReplicaFolder folder, ObservedServer observed)
     {
         if (folder.Damage.Count > 0)
@@ -142,9 +132,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         observations.HistoryOf(folder.Identity.Cluster).Reference.Compare(restored.Machine, last.Index.Value, observed.Server);
     }
 
-    /// <summary>
-    /// The messages that the log no longer contains are in body files, as they were committed.
-    /// </summary>
+    /// <summary>The messages that the log no longer contains must be in body files, with their committed content.</summary>
     private void CompareBodies(ReplicaFolder folder, ServerId server)
     {
         EntryPart[] needed = [.. folder.Restored?.Live.In(new LogIndex(1), folder.Log.FirstIndex.Previous) ?? []];

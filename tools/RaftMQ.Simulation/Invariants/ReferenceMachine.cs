@@ -8,8 +8,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A state machine that applies only the committed log. Every replica must have the same state at
-/// the same applied index (I11). It applies entries only when they are needed.
+/// A state machine that applies only the committed log. Every replica must have the same state at the same applied index (I11).
+/// Entries are applied lazily.
 /// </summary>
 internal sealed class ReferenceMachine(Findings findings, CommittedLog committed, SituationCounts situations)
 {
@@ -20,15 +20,13 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private readonly List<CommittedEntry> _entries = [];
     private readonly List<IOperation> _operations = [];
 
-    /// <summary>
-    /// The entries that were applied, in order. The settings of the first entry come first.
-    /// </summary>
+    /// <summary>The entries that were applied, in order. The settings of the first entry come first.</summary>
     public IReadOnlyList<CommittedEntry> Entries => _entries;
 
-    /// <summary>The state after the last entry that was needed.</summary>
+    /// <summary>The state after the last applied entry.</summary>
     public QueueEngine Machine { get; } = new();
 
-    /// <summary>All deliveries up to that entry.</summary>
+    /// <summary>All deliveries up to the last applied entry.</summary>
     public LeaseRules Leases => field ??= new LeaseRules(findings, Machine);
 
     private QueueSituations Situations => field ??= new QueueSituations(situations, committed, Machine, Leases);
@@ -89,10 +87,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         }
     }
 
-    /// <summary>
-    /// Each message that came into a queue is still there, or has left it for a reason that is
-    /// counted.
-    /// </summary>
+    /// <summary>Each message that entered a queue is still in the queue, or a counter records why the message left.</summary>
     private void RequireAllMessages(ulong index)
     {
         findings.Checks++;

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Observes every node from outside: its disk, its messages, its commits and its state. It checks
-/// each node after every turn. The cost does not grow with the length of the run.
+/// Observes every node from outside: disk, messages, commits and state. Each node is checked after every turn. The cost of a
+/// check does not grow with the length of the simulation.
 /// </summary>
 internal sealed class ReferenceModel
 {
@@ -44,9 +44,9 @@ internal sealed class ReferenceModel
     public ObservedServer StateOf(ServerId server) => _observations.StateOf(server);
 
     /// <summary>Checks a node after a turn.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="isWhole">Whether the turn was completed. If the process ended in it, some data
-    /// has not reached the disk.</param>
+    /// <param name="isWhole">
+    /// Whether the turn was completed. If the process ended during the turn, some data has not reached the disk.
+    /// </param>
     public void Observe(SimulatedNode node, bool isWhole)
     {
         QueueReplica replica = node.Replica!;
@@ -83,8 +83,7 @@ internal sealed class ReferenceModel
     }
 
     /// <summary>
-    /// A replica applies only committed entries, in order (I12), and then has the same state as the
-    /// others (I11).
+    /// A replica applies only committed entries, in order (I12), and then has the same state as other replicas (I11).
     /// </summary>
     private void RequireApplied(QueueReplica replica, ObservedServer observed, ClusterHistory history)
     {

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// The version of the cluster rises only to what the programs of all members support. No node
-/// applies a version that its program does not support (I24, docs/decisions/0014).
+/// The cluster version rises only to a version that the programs of all members support. No node applies a version that its
+/// program does not support (I24, docs/decisions/0014).
 /// </summary>
 internal static class VersionRules
 {
@@ -23,9 +23,7 @@ internal static class VersionRules
         }
     }
 
-    /// <summary>
-    /// A leader may raise the version only if every member has had a program for it.
-    /// </summary>
+    /// <summary>A leader may raise the version only if every member has had a program that supports the new version.</summary>
     public static void OnChange(
         SimulatedCluster cluster, SimulatedNode leader, Membership before, Membership next, Findings findings)
     {
@@ -38,8 +36,7 @@ internal static class VersionRules
         findings.Checks++;
         foreach (Member member in next.Members)
         {
-            // The leader may not know yet that a node went back to an older program. That node
-            // refuses the new version.
+            // The leader may not know yet that a node was downgraded. The downgraded node refuses the new version.
             if (cluster.Nodes[(int)member.Node.Value].Program.NewestEverUnderstood < next.Version)
             {
                 findings.Report(

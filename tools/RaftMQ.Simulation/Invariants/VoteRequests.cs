@@ -31,8 +31,8 @@ internal sealed class VoteRequests(SituationCounts situations)
             return;
         }
 
-        // The server entered the term with this request. So it follows no leader and has not voted,
-        // and only the log can be the reason.
+        // The server entered the term with this request. So the server follows no leader and has not voted, and only the log can
+        // be the reason for the refusal.
         bool hasFollowed = _last.TryGetValue((refusal.To, server.Server), out Received asked)
             && asked.WasEarlier && asked.Term == refusal.Term;
         if (hasFollowed && asked.IsStale)
@@ -48,8 +48,7 @@ internal sealed class VoteRequests(SituationCounts situations)
 
     /// <summary>A request for a vote that a server received.</summary>
     /// <param name="Term">The term of the election.</param>
-    /// <param name="WasEarlier">Whether the server was in an earlier term, so that it could
-    /// vote.</param>
+    /// <param name="WasEarlier">Whether the server was in an earlier term, and so was free to vote.</param>
     /// <param name="IsStale">Whether the candidate's log was behind.</param>
     private readonly record struct Received(Term Term, bool WasEarlier, bool IsStale);
 }

@@ -6,36 +6,32 @@ internal enum ModelEnd
     None,
     Closed,
 
-    /// <summary>
-    /// The client went without closing: each message that it held counts a failure.
-    /// </summary>
+    /// <summary>The client disconnected without closing: each held message counts a failure.</summary>
     Lost,
 }
 
-/// <summary>A consumer of a queue. The messages say which of them it holds.</summary>
+/// <summary>A consumer of a queue. <see cref="ModelMessage.Holder"/> shows which messages the consumer holds.</summary>
 internal sealed class ModelConsumer
 {
     public ulong Id { get; init; }
 
-    /// <summary>The session that it belongs to, or 0.</summary>
+    /// <summary>The session of the consumer, or 0.</summary>
     public ulong Session { get; init; }
 
-    /// <summary>
-    /// Consumers are numbered in the order in which they came. The oldest has the lowest number.
-    /// </summary>
+    /// <summary>The order of creation. The oldest consumer has the lowest value.</summary>
     public int Since { get; init; }
 
-    /// <summary>The tag of its user, or 0.</summary>
+    /// <summary>The tag of the consumer's user, or 0.</summary>
     public ulong User { get; init; }
 
     public long Priority { get; init; }
 
     public bool IsExclusive { get; init; }
 
-    /// <summary>In a quorum queue, the credit with which it subscribed; otherwise 0.</summary>
+    /// <summary>In a quorum queue, the prefetch with which the consumer subscribed; otherwise 0.</summary>
     public int FirstPrefetch { get; init; }
 
-    /// <summary>Its place in the line of the round robin.</summary>
+    /// <summary>The position in the round robin.</summary>
     public int Turn { get; set; }
 
     public int Prefetch { get; set; }
@@ -46,6 +42,6 @@ internal sealed class ModelConsumer
 
     public ModelEnd End { get; set; }
 
-    /// <summary>Whether it is neither cancelled nor ended.</summary>
+    /// <summary>Whether the consumer is neither cancelled nor ended.</summary>
     public bool IsActive => !IsCancelled && End == ModelEnd.None;
 }

@@ -5,7 +5,7 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// What consumers do. The checks of each operation come first, in the order in which they are made.
+/// The operations of consumers. Each method starts with its checks, in the order in which the engine makes them.
 /// </summary>
 internal sealed class ModelConsuming(ModelEngine engine)
 {
@@ -135,7 +135,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
         return default;
     }
 
-    /// <summary>Who gets the messages of a take.</summary>
+    /// <summary>The holder of the messages that a receive returns.</summary>
     public ulong HolderOf(Receive receive) =>
         receive.Consumer == 0 ? Holder.OfReceive(engine.Index, engine.Place) : Holder.Of(engine.Run, receive.Consumer);
 

@@ -5,7 +5,9 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>What becomes of messages that their queue gives up.</summary>
+/// <summary>
+/// Handles dead letters: messages that are rejected, expired, failed too often, or are over a limit of their queue.
+/// </summary>
 internal sealed class ModelDeadLetters(ModelEngine engine)
 {
     private const int MaxDeaths = 32;
@@ -16,20 +18,18 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     private const string TooManyDeaths = "too many deaths";
     private const string TargetGone = "its queue is gone";
 
-    /// <summary>Whether a dead letter had to wait for its turn.</summary>
+    /// <summary>Whether a dead letter was postponed, because the work budget was used up.</summary>
     public bool HasPostponed { get; set; }
 
-    /// <param name="queue">The queue that gives the message up.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="reason">Why.</param>
-    /// <param name="isDiscarded">Whether the message is removed if the queue has no target.</param>
-    /// <param name="isRetry">Whether it has waited already.</param>
-    /// <param name="properties">Its properties, if they are known.</param>
+    /// <param name="queue">The queue that dead-letters the message.</param>
+    /// <param name="isDiscarded">Whether the message is removed if the queue has no dead-letter target.</param>
+    /// <param name="isRetry">Whether the dead letter was postponed before.</param>
+    /// <param name="properties">The properties of the message, if known.</param>
     public void Die(
         ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false,
         ReadOnlyMemory<byte>? properties = null)
     {
-        // A parked message is in nobody's way. It stays parked unless something else becomes of it.
+        // Park first, because a parked message blocks no other message. The message stays parked unless a branch below applies.
         queue.Depart(message);
         queue.Park(message);
         if (queue.Settings.DeadLetters is not null && !isRetry && (queue.HeldBy(Holder.DeadLetter).Any() || queue.IsRetryingMany))
@@ -68,7 +68,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         return default;
     }
 
-    /// <summary>Sends a dead letter back to the end of the queue that gave it up last, if that has space.</summary>
+    /// <summary>Sends a dead letter back to the end of its latest source queue, if the source queue has space.</summary>
     public bool TryReturn(ModelQueue queue, ModelMessage message)
     {
         queue.Depart(message);
@@ -125,7 +125,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         }
     }
 
-    /// <summary>Sends a message to the dead-letter target. Returns null, or why it cannot go.</summary>
+    /// <summary>Sends a message to the dead-letter target. Returns null on success, or else the obstacle.</summary>
     private string? TrySend(
         ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties, DeadLetterOutcome outcome)
     {
@@ -169,7 +169,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         }));
     }
 
-    /// <summary>The deaths of a message after one more.</summary>
+    /// <summary>The death history of a message, with one more death added.</summary>
     private Death[] WithDeath(ModelOrigin origin, Utf8Text queue, DeathReason reason)
     {
         ILookup<bool, Death> isSame = origin.Deaths.ToLookup(death => (death.Queue, death.Reason) == (queue, reason));
@@ -182,7 +182,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         return [latest with { Count = latest.Count + 1 }, .. isSame[false]];
     }
 
-    /// <summary>Moves a letter to the queues of its route that may have it. Returns null, or why it cannot go.</summary>
+    /// <summary>Moves a dead letter to the routed queues that accept it. Returns null on success, or else the obstacle.</summary>
     private string? Move(
         ModelQueue from, ModelMessage message, DeathReason reason, ModelQueue[] routed, ModelOrigin origin,
         DeadLetterOutcome outcome)
@@ -231,14 +231,16 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         return null;
     }
 
-    /// <summary>Why the shared limits forbid to replace a message by so many copies, or null.</summary>
+    /// <summary>
+    /// Why the shared limits forbid replacing a message with <paramref name="copies"/> copies; null if they allow it.
+    /// </summary>
     private string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
         !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
         : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1).Refusal != Refusal.None ? NoSpace
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 
-    /// <summary>Takes a message out of its queue. Returns it as a new one.</summary>
+    /// <summary>Removes a message from its queue, and returns a new message with the same content.</summary>
     private ModelMessage Leave(ModelQueue from, ModelMessage message, int copies)
     {
         from.Messages.Remove(message);

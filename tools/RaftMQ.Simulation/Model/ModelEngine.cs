@@ -6,9 +6,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// The rules of the queue engine, as short and plain as possible: lists that are searched from the
-/// beginning, and no index. It was written from the README of the engine, not from its code. Read
-/// it as the specification.
+/// The rules of the queue engine, as short and plain as possible: linear searches in lists, and no index. The model was written
+/// from the README of the engine, not from its code. Read the model as the specification.
 /// </summary>
 internal sealed class ModelEngine
 {
@@ -45,7 +44,7 @@ internal sealed class ModelEngine
 
     public EngineLimits Limits { get; private set; } = new();
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>The queues, in order of id.</summary>
     public List<ModelQueue> Queues { get; } = [];
 
     /// <summary>The last run of each node.</summary>
@@ -60,18 +59,18 @@ internal sealed class ModelEngine
 
     public long NowMs => _entry.TimeMs;
 
-    /// <summary>The place of the request in its batch.</summary>
+    /// <summary>The index of the request in its batch.</summary>
     public int Place => _request.Place;
 
     /// <summary>
-    /// The budget for the queues that this request has changed. One unit is one message handed out,
-    /// returned or removed.
+    /// The work budget for the queues that this request has changed. One unit is one message delivered, returned or removed.
     /// </summary>
     public int Work { get; set; }
 
-    /// <param name="entry">The entry.</param>
-    /// <param name="results">The results of the engine. The model counts neither steps of work nor bytes of memory, so it follows
-    /// the engine where those decide: in cuts, refusals and dead letters that wait. For keys see <see cref="ModelKeys"/>.</param>
+    /// <param name="results">
+    /// The results of the engine. The model counts neither work steps nor memory, so the model copies the engine's decisions that
+    /// depend on them: cuts, refusals and postponed dead letters. For keys see <see cref="ModelKeys"/>.
+    /// </param>
     public ModelResults Apply(in CommittedEntry entry, EngineResults results)
     {
         bool isEntry = Batch.TryRead(entry.Payload, out Batch batch);
@@ -100,7 +99,7 @@ internal sealed class ModelEngine
 
     public ModelQueue? Find(QueueName name) => Queues.Find(queue => queue.Name == name);
 
-    /// <summary>The queue of a name, or why the session may not use it.</summary>
+    /// <summary>The queue with this name, and the refusal if the session may not use the queue.</summary>
     public (ModelQueue? Queue, Refusal Refusal) Find(QueueName name, uint session)
     {
         ModelQueue? queue = Find(name);
@@ -113,26 +112,25 @@ internal sealed class ModelEngine
 
     public ulong SessionOf(uint id) => id == 0 ? 0 : Holder.Of(Run, id);
 
-    /// <summary>The queue is served after this request.</summary>
+    /// <summary>Marks the queue to be served after this request.</summary>
     public void MarkChanged(ModelQueue queue) => _changed.Add(queue);
 
     /// <summary>The engine's refusal of this request for lack of a resource, or null.</summary>
-    /// <param name="resource">The resource.</param>
-    /// <param name="place">Because of which operation of a transaction.</param>
+    /// <param name="place">The index of the refused operation in its transaction.</param>
     public RequestResult? RefusalOfEngine(Resource resource, int place) =>
         _results.Requests[Place] is { Refusal: Refusal.LimitReached } completion
         && (completion.Resource, completion.RefusedOperation) == (resource, place)
             ? completion with { RetryAfterMs = 0, RefusedOperation = 0 }
             : null;
 
-    /// <summary>What the engine made of the next attempt to send a dead letter.</summary>
+    /// <summary>The engine's outcome of the next attempt to send a dead letter.</summary>
     public DeadLetterOutcome NextDeadLetter() => _results.DeadLetters.ElementAtOrDefault(Results.DeadLetters++);
 
     /// <summary>Whether a virtual host can run out of memory at all.</summary>
     public bool HasMemoryLimit => Limits.MaxMemoryBytes < EngineLimits.Highest
         || Exchanges.VirtualHosts.Exists(host => host.Limits[Resource.MemoryBytes] is not null);
 
-    /// <summary>Records what the results do not show.</summary>
+    /// <summary>Records an event that the results do not show.</summary>
     public void Record(string what) => Results.Events.UnionWith([what, $"{_request.Kind} {what}"]);
 
     public RequestResult Do(IOperation operation) => operation switch

@@ -2,7 +2,6 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>An exchange.</summary>
 internal sealed record ModelExchange(uint VirtualHost, Utf8Text Name, ExchangeSettings Settings)
 {
     public bool IsPredefined => Name.ToString().StartsWith("amq.", StringComparison.Ordinal);

@@ -5,9 +5,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>
-/// Virtual hosts, exchanges and bindings, and the queues that they lead a message to.
-/// </summary>
+/// <summary>Virtual hosts, exchanges and bindings, and the routing of messages to queues.</summary>
 internal sealed class ModelExchanges(ModelEngine engine)
 {
     public const int MaxVirtualHosts = 1_000;
@@ -24,13 +22,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
     private uint _lastVirtualHost;
     private uint _lastBinding;
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>The virtual hosts, in order of id.</summary>
     public List<VirtualHostInfo> VirtualHosts { get; } = [new VirtualHostInfo(0, Utf8Text.Of("/"))];
 
-    /// <summary>In the order in which they were created.</summary>
+    /// <summary>The exchanges, in order of creation.</summary>
     public List<ModelExchange> All { get; } = [.. PredefinedOf(0)];
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>The bindings, in order of id.</summary>
     public List<BindingInfo> Bindings { get; } = [];
 
     public bool HasVirtualHost(uint id) => VirtualHosts.Exists(host => host.Id == id && !host.IsDeleted);
@@ -38,11 +36,12 @@ internal sealed class ModelExchanges(ModelEngine engine)
     public ModelExchange? Find(uint virtualHost, Utf8Text name) =>
         All.Find(exchange => exchange.VirtualHost == virtualHost && exchange.Name == name);
 
-    /// <summary>The queues that get a message, in the order of their numbers.</summary>
-    /// <param name="virtualHost">The virtual host.</param>
-    /// <param name="exchange">The name of the exchange; empty for the default one.</param>
-    /// <param name="keys">The routing keys. One that matches is enough.</param>
-    /// <param name="headers">The headers of the message. A dead letter shows none.</param>
+    /// <summary>The queues to which a message is routed, in order of id.</summary>
+    /// <param name="exchange">The name of the exchange; empty for the default exchange.</param>
+    /// <param name="keys">The routing keys. One matching key is enough.</param>
+    /// <param name="headers">
+    /// The headers of the message. A dead letter's own headers are missing until its properties are loaded.
+    /// </param>
     public (ModelQueue[] Queues, bool HasReadHeaders) Route(
         uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers)
     {
@@ -132,7 +131,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         return new RequestResult { Refusal = refusal };
     }
 
-    /// <summary>Goes on with the deletion of a virtual host. Returns the work that is left.</summary>
+    /// <summary>Continues the deletion of a virtual host. Returns the remaining work budget.</summary>
     public int RemoveContents(uint host, int work)
     {
         for (; work > 0 && VirtualHosts.Exists(each => each.Id == host); work--)
@@ -245,7 +244,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         return new RequestResult { Changed = new(existing?.Id ?? 0, changes) };
     }
 
-    /// <summary>A binding of a topic exchange counts once for each 16 words or part of them.</summary>
+    /// <summary>A binding of a topic exchange counts once for every 16 words, rounded up.</summary>
     public long WeightOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
         Find(virtualHost, exchange)!.Settings.Type == ExchangeType.Topic ? (routingKey.Bytes.Span.Count((byte)'.') / 16) + 1 : 1;
 
@@ -262,7 +261,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
 
     private static bool IsValid(Utf8Text name) => new QueueName(name.Bytes).IsValid;
 
-    /// <summary>Returns how many bindings led from the exchange or to it.</summary>
+    /// <summary>Deletes an exchange. Returns the number of removed bindings from and to the exchange.</summary>
     private int Delete(ModelExchange exchange)
     {
         All.Remove(exchange);
@@ -270,9 +269,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             && (binding.Exchange == exchange.Name || (binding.ToExchange && binding.Target == exchange.Name)));
     }
 
-    /// <summary>
-    /// Removes bindings, and the exchanges that are deleted with their last one.
-    /// </summary>
+    /// <summary>Removes bindings, and the auto-delete exchanges that lose their last binding.</summary>
     private int Remove(Predicate<BindingInfo> which)
     {
         ModelExchange[] losing = [.. All.Where(exchange => BindingsFrom(exchange).Any(binding => which(binding)))];

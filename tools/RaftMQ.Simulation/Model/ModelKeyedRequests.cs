@@ -5,7 +5,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Carries out a request with a key only once.</summary>
+/// <summary>Makes requests with a key idempotent: each is executed only once.</summary>
 internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming consuming)
 {
     private readonly ModelKeys _keys = new(engine, Resource.IdempotencyKeys);
@@ -52,8 +52,8 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
     }
 
     /// <summary>
-    /// The result of a request that was executed before. Null for a take if nothing of what it
-    /// got is held any more; then it is executed again.
+    /// The result of a request that was executed before. Null for a receive whose messages are no longer held; such a receive is
+    /// executed again.
     /// </summary>
     private RequestResult? Repeat(ModelKey known, IOperation operation)
     {

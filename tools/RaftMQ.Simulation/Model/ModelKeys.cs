@@ -6,27 +6,24 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>A request key, or the id of a message.</summary>
 internal sealed record ModelKey(string Name, uint VirtualHost, long StoredMs, long WindowMs)
 {
-    /// <summary>The key is new again from this time on.</summary>
+    /// <summary>The expiry time. From then on, the key counts as new.</summary>
     public long UntilMs => StoredMs + WindowMs;
 
     public RequestResult Result { get; init; }
 
-    /// <summary>Of a request: the bytes of its operation.</summary>
+    /// <summary>For a request: the bytes of its operation.</summary>
     public string Operation { get; init; } = "";
 
-    /// <summary>Of a take: who got the messages.</summary>
+    /// <summary>For a receive: the holder of the messages.</summary>
     public ulong Holder { get; init; }
 
-    /// <summary>
-    /// Of a transaction: the ids of its messages, also of those that were not stored.
-    /// </summary>
+    /// <summary>For a transaction: the ids of its messages, including messages that were not stored.</summary>
     public IReadOnlyList<MessageId> Published { get; init; } = [];
 }
 
 /// <summary>
-/// The keys that are remembered. Forgotten and replaced ones count towards the limit until the
-/// engine drops them, many at a time. The model knows only the latest time for this. Before it,
-/// both answers of the engine are right.
+/// The remembered keys. Expired and replaced keys count towards the limit until the engine evicts them, many at a time. The model
+/// knows only the deadline for the eviction. Before the deadline, the engine may either accept or refuse a new key.
 /// </summary>
 internal sealed class ModelKeys(ModelEngine engine, Resource resource)
 {
@@ -39,12 +36,11 @@ internal sealed class ModelKeys(ModelEngine engine, Resource resource)
     public void RemoveAll(string prefix) => _keys.RemoveAll(key => key.Name.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Checks that a virtual host may have more keys.</summary>
-    /// <param name="virtualHost">The virtual host.</param>
-    /// <param name="amount">How many more.</param>
-    /// <param name="place">The place of the operation in its transaction.</param>
+    /// <param name="amount">The number of new keys.</param>
+    /// <param name="place">The index of the operation in its transaction.</param>
     public RequestResult Check(uint virtualHost, int amount, int place)
     {
-        // A key that takes the place of a forgotten one may go on counting for the virtual host of that one.
+        // A key that replaces an expired key may still count for the virtual host of the expired key.
         IEnumerable<ModelKey> certain = _keys.GroupBy(key => key.Name)
             .Where(same => same.All(key => key.VirtualHost == same.First().VirtualHost))
             .SelectMany(same => same.Where(key => engine.NowMs < key.UntilMs).Take(1));
@@ -56,8 +52,8 @@ internal sealed class ModelKeys(ModelEngine engine, Resource resource)
     }
 
     /// <summary>
-    /// Removes the keys that the engine has certainly dropped: in the order in which they came, and
-    /// at most a quarter of their window late.
+    /// Removes the keys that the engine has certainly evicted. The engine evicts in insertion order, and at most a quarter of the
+    /// window late.
     /// </summary>
     public void DropForgotten(long nowMs)
     {

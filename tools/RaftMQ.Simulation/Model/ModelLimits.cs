@@ -4,10 +4,10 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>What virtual hosts use, and whether they may use more.</summary>
+/// <summary>The resource usage of virtual hosts, and the checks of their limits.</summary>
 internal sealed class ModelLimits(ModelEngine engine)
 {
-    /// <summary>The virtual host and amount of each thing that counts. Keys are in <see cref="ModelKeys"/>.</summary>
+    /// <summary>The virtual host and the amount of each use of a resource. Keys are counted in <see cref="ModelKeys"/>.</summary>
     public IEnumerable<(uint VirtualHost, long Amount)> Uses(Resource resource) => resource switch
     {
         Resource.Queues => engine.Queues.Select(queue => (queue.Name.VirtualHost, 1L)),

@@ -4,10 +4,7 @@ using HolderKind = RaftMQ.Queues.Holder;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>
-/// A message of a queue and who holds it. This is all that the engine knows of a message, in plain
-/// fields.
-/// </summary>
+/// <summary>A message in a queue, and its holder: everything that the engine knows of a message, in plain fields.</summary>
 internal sealed record ModelMessage
 {
     public ulong Position { get; init; }
@@ -36,7 +33,7 @@ internal sealed record ModelMessage
 
     public bool IsRedelivered { get; set; }
 
-    /// <summary>Whether its body has ever been in several queues.</summary>
+    /// <summary>Whether the body has ever been in several queues.</summary>
     public bool IsShared { get; init; }
 
     /// <summary>0 if the message is ready.</summary>
@@ -45,19 +42,17 @@ internal sealed record ModelMessage
     /// <summary>When the hold ends; 0 if the message is ready.</summary>
     public long UntilMs { get; set; }
 
-    /// <summary>Null if the message was published to its queue by the name.</summary>
+    /// <summary>Null if the message was published directly to its queue, by queue name.</summary>
     public ModelOrigin? Origin { get; init; }
 
     public static ModelMessage Of(in StoredMessage stored, Origin? origin) =>
         Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, origin);
 
-    /// <summary>
-    /// A message as a delivery shows it. A delivery does not say when the hold ends.
-    /// </summary>
+    /// <summary>The message of a delivery. A delivery does not include the end of the hold.</summary>
     public static ModelMessage Of(in Delivery delivery) =>
         Of(delivery.Position, delivery.Message, delivery.Holder, 0, delivery.Origin);
 
-    /// <summary>What does not depend on how requests were packed into entries.</summary>
+    /// <summary>A copy without the fields that depend on how requests were packed into entries.</summary>
     public ModelMessage WithoutEntry() =>
         this with { Id = default, Holder = HolderKind.IsReceive(Holder) ? HolderKind.OfReceive(0, 0) : Holder };
 

@@ -2,23 +2,23 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>How a message came into its queue, and which queues gave it up.</summary>
+/// <summary>How a message was routed to its queue, and which queues dead-lettered the message.</summary>
 /// <param name="Exchange">The last exchange.</param>
-/// <param name="RoutingKey">Its routing key there.</param>
-/// <param name="Deaths">The latest first.</param>
+/// <param name="RoutingKey">The routing key at the last exchange.</param>
+/// <param name="Deaths">The death history, latest first.</param>
 internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, params IReadOnlyList<Death> Deaths)
 {
     public bool HasMoreKeys { get; init; }
 
     public bool WasDelayed { get; init; }
 
-    /// <summary>The full queue that this copy of a dead letter waits for, or 0.</summary>
+    /// <summary>The id of the full queue that this copy of a dead letter waits for, or 0.</summary>
     public uint OwedTo { get; init; }
 
     /// <summary>The exchange before the latest death.</summary>
     public Utf8Text LastExchange { get; init; }
 
-    /// <summary>How often consumers of quorum queues have made a dead letter of it.</summary>
+    /// <summary>How often consumers of quorum queues have rejected the message into a dead letter.</summary>
     public int Rejections { get; init; }
 
     public int EarlierDeliveries { get; init; }

@@ -4,10 +4,10 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Which routing keys, headers and names fit.</summary>
+/// <summary>Matches routing keys, headers and names against patterns.</summary>
 internal static class ModelPatterns
 {
-    /// <summary>Whether an exchange of a type gives a message to a binding.</summary>
+    /// <summary>Whether a message matches a binding, for this type of exchange.</summary>
     public static bool Matches(BindingInfo binding, ExchangeType type, Utf8Text routingKey, FieldTable headers) => type switch
     {
         ExchangeType.Direct => binding.RoutingKey == routingKey,
@@ -19,7 +19,7 @@ internal static class ModelPatterns
     public static FieldTable HeadersIn(ReadOnlyMemory<byte> properties) =>
         MessageProperties.TryRead(properties, out MessageProperties read) ? read.Headers ?? default : default;
 
-    /// <summary>A routing key, and the texts in the lists CC and BCC of these headers.</summary>
+    /// <summary>The first routing key, and the strings in the CC and BCC headers.</summary>
     public static Utf8Text[] RoutingKeys(Utf8Text first, FieldTable headers) =>
     [
         first,
@@ -27,14 +27,14 @@ internal static class ModelPatterns
             .SelectMany(header => (header.ToObject() as List<object?> ?? []).OfType<string>(), (_, key) => Utf8Text.Of(key)),
     ];
 
-    /// <summary>Whether the binding of a headers exchange asks for any header.</summary>
+    /// <summary>Whether a binding of a headers exchange tests any header.</summary>
     public static bool AsksForHeaders(BindingInfo binding) => Asked(binding.Arguments).Any();
 
-    /// <summary>Whether a policy fits a name. In its pattern, * stands for any bytes.</summary>
+    /// <summary>Whether the pattern of a policy matches a name. In the pattern, * stands for any bytes.</summary>
     public static bool MatchesName(Utf8Text pattern, QueueName name) =>
         MatchesBytes(pattern.Bytes.Span, name.Utf8.Span);
 
-    /// <summary>Whether headers fit what the binding of a headers exchange asks for.</summary>
+    /// <summary>Whether headers match the arguments of a binding of a headers exchange.</summary>
     private static bool MatchesHeaders(FieldTable arguments, FieldTable headers)
     {
         bool[] matches = [.. Asked(arguments)

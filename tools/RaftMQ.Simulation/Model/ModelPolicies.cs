@@ -11,16 +11,16 @@ internal sealed class ModelPolicies(ModelEngine engine)
 {
     public List<Policy> All { get; } = [];
 
-    /// <summary>The policy or the operator policy that holds for a queue, if there is one.</summary>
+    /// <summary>The policy or the operator policy that applies to a queue, or null.</summary>
     public Policy? Of(ModelQueue queue, bool isOperator = false) =>
         All.Count == 0 ? null : InOrder.FirstOrDefault(policy => policy.IsOperator == isOperator && Matches(policy, queue));
 
-    /// <summary>The policy that holds for an exchange, if there is one.</summary>
+    /// <summary>The policy that applies to an exchange, or null.</summary>
     public Policy? Of(ModelExchange exchange) => InOrder.FirstOrDefault(policy =>
         policy.VirtualHost == exchange.VirtualHost && policy.Targets.HasFlag(Targets.Exchanges)
         && Matches(policy, exchange.Name));
 
-    /// <summary>The alternate exchange: that of the exchange itself, or else that of its policy.</summary>
+    /// <summary>The alternate exchange: from the settings of the exchange, or else from its policy.</summary>
     public Utf8Text AlternateOf(ModelExchange exchange)
     {
         Utf8Text? name = exchange.Settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false }
@@ -29,16 +29,14 @@ internal sealed class ModelPolicies(ModelEngine engine)
         return (name is { IsEmpty: true } ? Of(exchange with { Name = default })?.Alternate : name) ?? default;
     }
 
-    /// <summary>
-    /// Those with the highest priority first, then by the bytes of their names.
-    /// </summary>
+    /// <summary>The policies with the highest priority first, then ordered by the bytes of their names.</summary>
     public IEnumerable<Policy> InOrder => All
         .OrderByDescending(policy => policy.Priority)
         .ThenBy(policy => policy.VirtualHost)
         .ThenBy(policy => Encoding.Latin1.GetString(policy.Name.Bytes.Span), StringComparer.Ordinal)
         .ThenBy(policy => policy.IsOperator);
 
-    /// <summary>The merge is a pure function with tests of its own, so the model shares it.</summary>
+    /// <summary>The merge is a pure function with its own tests, so the model uses the production code.</summary>
     public QueueSettings SettingsOf(ModelQueue queue) =>
         EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
 
@@ -73,7 +71,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
     private Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         All.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name && policy.IsOperator == isOperator);
 
-    /// <summary>All queues that had the former policy or get the new one are served.</summary>
+    /// <summary>Replaces a policy. All queues that had the former policy or get the new policy are served.</summary>
     private void Replace(Policy? former, Policy? next)
     {
         long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
@@ -95,7 +93,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 
-    /// <summary>The model has .NET's regular expressions, and the engine has its own.</summary>
+    /// <summary>The model uses .NET regular expressions; the engine has its own implementation.</summary>
     private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
         ? ModelPatterns.MatchesName(policy.Pattern, new QueueName(name.Bytes))
         : Regex.IsMatch(

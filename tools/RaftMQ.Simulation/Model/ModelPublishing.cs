@@ -7,8 +7,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// A change in the number and size of messages that is not applied yet, but that a space check must
-/// include. If <c>Queue</c> is null, it counts only for the shared limits. <c>BodyBytes</c> count for those.
+/// A change in the number and size of messages that is not applied yet, but that a space check must include. If <c>Queue</c> is
+/// null, the change counts only for the shared limits. The shared limits use <c>BodyBytes</c>.
 /// </summary>
 internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes, long BodyBytes);
 
@@ -25,10 +25,8 @@ internal sealed class ModelPublishing(ModelEngine engine)
     }
 
     /// <summary>
-    /// Checks whether a publish is refused. If it is accepted, adds its changes to <paramref
-    /// name="changes"/>.
+    /// Checks whether a publish is refused. Adds the changes of an accepted publish to <paramref name="changes"/>.
     /// </summary>
-    /// <param name="publish">The publish.</param>
     /// <param name="changes">The changes of earlier operations in the same transaction.</param>
     /// <param name="place">The index of the publish among the transaction's operations.</param>
     public RequestResult Check(Publish publish, List<ModelChange> changes, int place = 0)
@@ -71,7 +69,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return space;
     }
 
-    /// <summary>Stores a message in each target queue in which it is not a duplicate.</summary>
+    /// <summary>Stores a message in each target queue in which the message is not a duplicate.</summary>
     public RequestResult Store(Publish publish)
     {
         MessageId id = IdOf(publish);
@@ -111,11 +109,11 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return firstFull with { Refusal = Refusal.None, Published = new(id, queues.Length) };
     }
 
-    /// <summary>Whether a full queue makes a dead letter of the message that it refuses.</summary>
+    /// <summary>Whether a full queue dead-letters the messages that it refuses.</summary>
     public static bool DeadLettersRefused(ModelQueue queue) =>
         queue.Settings.Overflow == QueueOverflow.RejectAndDeadLetter && queue.Settings.DeadLetters is not null;
 
-    /// <summary>Checks that a queue admits one more message. Returns the refusal if it does not.</summary>
+    /// <summary>Checks that a queue has space for one more message. Returns the refusal otherwise.</summary>
     public static RequestResult CheckSpace(ModelQueue queue, ModelMessage message, IReadOnlyList<ModelChange> changes)
     {
         QueueSettings settings = queue.Settings;
@@ -159,7 +157,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         };
     }
 
-    /// <summary>Checks that the virtual host may have all copies and one body more.</summary>
+    /// <summary>Checks that the virtual host has space for all copies and one more body.</summary>
     private RequestResult CheckShared(ModelQueue[] queues, long length, IReadOnlyList<ModelChange> changes) =>
         queues.Length == 0 ? default : Array.Find(
             [

@@ -2,7 +2,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Which consumer is next, and when a queue goes with its consumers.</summary>
+/// <summary>Chooses the next consumer, and deletes an auto-delete queue after its last consumer.</summary>
 internal sealed partial class ModelQueue
 {
     private bool _isAbandoned;
@@ -10,7 +10,9 @@ internal sealed partial class ModelQueue
     private int _lastTurn;
     private int _lastServedTurn;
 
-    /// <summary>Until when a new declaration keeps an auto-delete queue whose consumers end with their node; or 0.</summary>
+    /// <summary>
+    /// Until this time, a new declaration keeps an auto-delete queue alive if its consumers end with their node; 0 for none.
+    /// </summary>
     public long KeptUntilMs { get; set; }
 
     public bool HasReady => Ready.Any();
@@ -27,7 +29,7 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>Cancels a consumer, or ends it.</summary>
+    /// <summary>Cancels or ends a consumer.</summary>
     public void Unsubscribe(ModelConsumer consumer, ModelEnd end, bool withNode)
     {
         bool wasSubscribed = consumer.IsActive;
@@ -42,12 +44,14 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>Whether its credit and what it holds allow another message.</summary>
+    /// <summary>Whether the prefetch and the held messages of a consumer allow another delivery.</summary>
     public bool HasSpace(ModelConsumer consumer) => consumer.IsActive
         && (consumer.IsMetered ? 0 : HeldBy(consumer.Id).Count()) < consumer.Prefetch
         && !HeldBy(consumer.Id).Any(message => message.IsAlone);
 
-    /// <summary>A consumer that has space again goes to the end of the line, unless nobody noticed that it had none.</summary>
+    /// <summary>
+    /// Moves a consumer that has space again to the end of the round robin, unless the consumer was never skipped for being full.
+    /// </summary>
     public void Rejoin(ModelConsumer? consumer, bool hadSpace, bool hadReady)
     {
         if (consumer is not null && !hadSpace && HasSpace(consumer) && Subscribers > 1
@@ -57,7 +61,7 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>A cancelled or ended consumer exists as long as it holds something.</summary>
+    /// <summary>A cancelled or ended consumer exists as long as it holds messages.</summary>
     public void RemoveConsumersWithoutMessages()
     {
         if (Consumers.RemoveAll(consumer => !consumer.IsActive && !HeldBy(consumer.Id).Any()) > 0)
@@ -85,7 +89,9 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>The next free or idle consumer: of the highest priority, and first in the line.</summary>
+    /// <summary>
+    /// The next free or idle consumer: the first in the round robin among the consumers with the highest priority.
+    /// </summary>
     private ModelConsumer? Next(bool idle) => Consumers
         .Where(consumer => IsFree(consumer) && !(idle && HeldBy(consumer.Id).Any()))
         .OrderByDescending(consumer => consumer.Priority).ThenBy(consumer => consumer.Turn)

@@ -5,31 +5,32 @@ using RaftMQ.Queues.Rules;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>What ends the hold of a message: a receipt, a deadline, a purge or a redrive.</summary>
+/// <summary>The ways to end the hold of a message: a receipt, a deadline, a purge or a redrive.</summary>
 internal sealed partial class ModelQueue
 {
-    /// <summary>Why the dead letters that wait have died, by position.</summary>
+    /// <summary>The death reasons of the waiting dead letters, by position.</summary>
     private readonly Dictionary<ulong, DeathReason> _reasons = [];
 
-    /// <summary>When the dead letters that wait are tried again.</summary>
+    /// <summary>When the waiting dead letters are retried.</summary>
     public long DeadLettersDueMs { get; set; }
 
-    /// <summary>Whether so many dead letters are retried that no further one is tried.</summary>
+    /// <summary>Whether so many dead letters wait for a retry that no new dead letter is sent.</summary>
     public bool IsRetryingMany => HeldBy(Holder.Retried).Count() >= 32;
 
-    /// <summary>When the next dead letter that waits may be tried; null if none may.</summary>
+    /// <summary>When the next waiting dead letter may be sent; null if no dead letter may be sent.</summary>
     public long? NextDeadLetterMs => HeldBy(Holder.DeadLetter).Any() && !IsRetryingMany ? DeadLettersDueMs : null;
 
     private bool CountsAllReturns => Settings.CountedFailures == FailureCounting.AllReturns;
 
-    /// <summary>What a settle with this receipt would lead to.</summary>
+    /// <summary>The result that a settle with this receipt would have.</summary>
     public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
     {
         ModelMessage? message = Find(receipt.Position);
         bool isHeld = message is not null && !Holder.IsNobody(message.Holder);
         bool needsHold = outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return message is null ? SettleResult.Gone
-            : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld) ? SettleResult.Stale
+            : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld)
+                ? SettleResult.Stale
             : SettleResult.Done;
     }
 
@@ -85,8 +86,7 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Ends the hold of a message that was handed out. Without a delay of its own, the queue's
-    /// settings give one.
+    /// Ends the hold of a delivered message. If <paramref name="delayMs"/> is null, the queue's settings decide the delay.
     /// </summary>
     private void Return(ModelMessage message, bool closesReceipt, bool fails, long? delayMs)
     {
@@ -133,14 +133,14 @@ internal sealed partial class ModelQueue
         _reasons[message.Position] = reason;
     }
 
-    /// <summary>Keeps a dead letter that was refused until it is tried again.</summary>
+    /// <summary>Keeps a refused dead letter until its retry.</summary>
     public void RetryLater(ModelMessage message, DeathReason reason, long untilMs)
     {
         Hold(message, Holder.Retried, untilMs);
         _reasons[message.Position] = reason;
     }
 
-    /// <summary>Tries to send the first dead letter that waits, with its properties if they are known.</summary>
+    /// <summary>Tries to send the first waiting dead letter, with its properties if known.</summary>
     public void SendNextDeadLetter(ReadOnlyMemory<byte>? properties = null)
     {
         engine.Record("retries a dead letter");
@@ -167,7 +167,7 @@ internal sealed partial class ModelQueue
         KeptUntilMs > 0 && Settings.AutoDelete && Subscribers == 0 ? KeptUntilMs : long.MaxValue,
     }.Min();
 
-    /// <summary>Does one unit of what is due.</summary>
+    /// <summary>Executes one unit of due work.</summary>
     public void DoDue()
     {
         ModelMessage? due = Messages.Where(message => message.Holder != 0 && message.UntilMs <= engine.NowMs)
@@ -231,8 +231,7 @@ internal sealed partial class ModelQueue
     private bool IsExpired(ModelMessage message) => engine.NowMs > ExpiryMs(message);
 
     /// <summary>
-    /// Removes the first messages that nobody has. Returns how many, and
-    /// whether more are left.
+    /// Removes the first messages that no consumer holds. Returns the count, and whether more messages are left.
     /// </summary>
     public (int Count, bool IsMoreLeft) Purge(ulong below, bool includesParked)
     {
@@ -251,8 +250,8 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Looks at the first parked messages from a position on, and makes those ready that the queue
-    /// would keep. Returns how many, and the position of the next message, or 0.
+    /// Scans the first parked messages from a position on, and makes a message ready if the queue would keep the message. Returns
+    /// the count, and the position of the next message or 0.
     /// </summary>
     public (int Count, ulong Next) Redrive(ulong from, ulong below)
     {
@@ -283,8 +282,8 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Looks at the first ready messages from a position on, and sends those that have died back to
-    /// their queues. Returns how many went, and the position of the next message, or 0.
+    /// Scans the first ready messages from a position on, and sends dead letters back to their source queues. Returns the count
+    /// of sent messages, and the position of the next message or 0.
     /// </summary>
     public (int Count, ulong Next) RedriveToSource(ulong from, ulong below)
     {

@@ -4,8 +4,7 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// One queue. Each rule of the README of the engine is a query over its messages and consumers.
-/// This part hands messages out.
+/// One queue. Each rule in the README of the engine is a query over messages and consumers. This part delivers messages.
 /// </summary>
 internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQueue declaration, ulong owner)
 {
@@ -18,30 +17,28 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public ulong Owner { get; } = owner;
 
-    /// <summary>Its type and arguments, with later changes.</summary>
+    /// <summary>The type and arguments of the queue, including later changes.</summary>
     public QueueDeclaration Declaration { get; set; } = declaration.Declaration;
 
-    /// <summary>The settings that hold, also those of a policy.</summary>
+    /// <summary>The effective settings, including policies.</summary>
     public QueueSettings Settings => engine.Policies.SettingsOf(this);
 
-    /// <summary>In the order of their positions.</summary>
+    /// <summary>The messages, in order of position.</summary>
     public List<ModelMessage> Messages { get; } = [];
 
-    /// <summary>The oldest first.</summary>
+    /// <summary>The consumers, oldest first.</summary>
     public List<ModelConsumer> Consumers { get; } = [];
 
     public ulong NextSequence { get; set; } = 1;
 
     public long UsedMs { get; set; }
 
-    /// <summary>Whether it has ever had a subscribed consumer.</summary>
+    /// <summary>Whether the queue has ever had a subscribed consumer.</summary>
     public bool HadSubscriber { get; set; }
 
     public QueueCounters Counters { get; set; }
 
-    /// <summary>
-    /// The consumers of the highest priority first, then by their first credit, and the oldest of these first.
-    /// </summary>
+    /// <summary>The consumers by highest priority, then by highest initial prefetch, then oldest first.</summary>
     public IEnumerable<ModelConsumer> InOrder => Consumers
         .OrderByDescending(consumer => consumer.Priority).ThenByDescending(consumer => consumer.FirstPrefetch)
         .ThenBy(consumer => consumer.Since);
@@ -50,7 +47,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     private IEnumerable<ModelMessage> Isolated => Messages.Where(message => message.Holder == Holder.Isolated);
 
-    /// <summary>The messages that a consumer will get.</summary>
+    /// <summary>The messages that wait for delivery: ready, delayed or isolated.</summary>
     public IEnumerable<ModelMessage> Waiting =>
         Messages.Where(message => message.Holder is 0 or Holder.Delayed or Holder.Isolated);
 
@@ -84,21 +81,23 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         }
     }
 
-    /// <summary>Whether it has to give up ready messages.</summary>
+    /// <summary>Whether the queue is over its limits, and must drop or dead-letter ready messages.</summary>
     private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted)
         && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Prefetch == 0);
 
     private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
         || (!IsNative && !IsWithinLimits(HeldBy(Holder.Parked)));
 
-    /// <summary>What a message counts towards the limit of bytes.</summary>
+    /// <summary>The size of a message for the byte limit.</summary>
     public long SizeOf(ModelMessage message) => IsNative ? message.Length : message.BodyLength;
 
-    /// <summary>Whether it is within its limits if this message waits in it, too.</summary>
+    /// <summary>Whether the queue stays within its limits with this message added.</summary>
     public bool HasSpaceFor(ModelMessage message) =>
         IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
 
-    /// <summary>A message leaves its place. That counts for the turns of the priorities.</summary>
+    /// <summary>
+    /// Counts a message that leaves the ready messages. In a quorum queue, the count decides which priority is next.
+    /// </summary>
     public void Depart(ModelMessage message) =>
         _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, DeliveryCount: 0 } ? 1 : 0;
 
@@ -114,7 +113,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public ModelMessage? Find(ulong position) => Messages.Find(message => message.Position == position);
 
-    /// <summary>Gives a message the next position of its priority.</summary>
+    /// <summary>Adds a message at the next position of its priority.</summary>
     public void Add(ModelMessage message, DeathReason reason = default)
     {
         Counters = Counters with { Published = Counters.Published + 1 };
@@ -155,7 +154,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     private bool CannotWait(ModelMessage? message) =>
         Settings.Type == QueueType.Classic && message is not null && message.ExpiresMs == message.PublishedMs;
 
-    /// <summary>Does one unit of work.</summary>
+    /// <summary>Executes one unit of work.</summary>
     public void Serve()
     {
         if (NextEnded is { } ended)
@@ -194,7 +193,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         DeleteIfAbandoned();
     }
 
-    /// <summary>Hands out messages to a take. Returns how many.</summary>
+    /// <summary>Delivers messages to a receive. Returns the count.</summary>
     public int Deliver(Receive receive, ulong holder)
     {
         long untilMs = receive.LeaseMs > 0 ? engine.NowMs + receive.LeaseMs
@@ -233,7 +232,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     private bool IsWithinLimits(IEnumerable<ModelMessage> messages) =>
         !(messages.Count() > Settings.MaxMessages || messages.Sum(SizeOf) > Settings.MaxBytes);
 
-    /// <summary>Gives up the oldest ready message of the lowest priority, or the next one in a type of RabbitMQ.</summary>
+    /// <summary>
+    /// Drops or dead-letters the oldest ready message of the lowest priority; in a classic or quorum queue, the head.
+    /// </summary>
     private void GiveUpOldest()
     {
         ModelMessage oldest = IsNative ? Ready.MinBy(message => Position.PriorityOf(message.Position))! : Head!;

@@ -5,17 +5,17 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// Declares, changes, deletes, purges and redrives queues. The checks of each operation come first,
-/// in the order in which they are made.
+/// Declares, changes, deletes, purges and redrives queues. Each method starts with its checks, in the order in which the engine
+/// makes them.
 /// </summary>
 internal sealed class ModelQueueChanges(ModelEngine engine)
 {
     private uint _lastQueue;
 
-    /// <summary>What happened to the messages of deleted queues.</summary>
+    /// <summary>The summed counters of deleted queues.</summary>
     public QueueCounters Deleted { get; private set; }
 
-    /// <summary>The messages of deleted queues that had a shared body, by the number of the queue and by position.</summary>
+    /// <summary>The messages of deleted queues that had a shared body, ordered by queue id and position.</summary>
     public List<(ModelQueue Queue, ModelMessage Message)> Remains { get; private set; } = [];
 
     public RequestResult Do(DeclareQueue declare)
@@ -129,7 +129,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         return new RequestResult { Purged = new(queue.Id, count, next == 0 ? 0 : below, next) };
     }
 
-    /// <summary>Deletes a queue with all that is in it.</summary>
+    /// <summary>Deletes a queue with its messages, consumers and bindings.</summary>
     public void Delete(ModelQueue queue)
     {
         if (!engine.Queues.Remove(queue))

@@ -3,10 +3,10 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>A message that was handed out, as it was then.</summary>
+/// <summary>A delivered message, in its state at the time of delivery.</summary>
 internal readonly record struct ModelDelivery(uint Queue, ModelMessage Message);
 
-/// <summary>What an entry led to.</summary>
+/// <summary>The model's results for one entry.</summary>
 internal sealed class ModelResults
 {
     public bool IsSkipped { get; set; }
@@ -29,8 +29,7 @@ internal sealed class ModelResults
     public List<ConsumerEnd> EndedConsumers { get; } = [];
 
     /// <summary>
-    /// What the engine does not report, for example "drops" and "Publish drops". Random histories
-    /// must reach all of it.
+    /// Events that the engine does not report, for example "drops" and "Publish drops". Random histories must reach every event.
     /// </summary>
     public HashSet<string> Events { get; } = [];
 }

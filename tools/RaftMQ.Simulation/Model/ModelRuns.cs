@@ -13,7 +13,7 @@ internal sealed class ModelRuns(ModelEngine engine)
     /// <summary>The last run of each node.</summary>
     public List<RunInfo> All { get; } = [];
 
-    /// <summary>Counts a batch if it is the next one of a live run.</summary>
+    /// <summary>Counts a batch if it is the next batch of a live run.</summary>
     public bool TryAdvance(uint id, ulong batch)
     {
         int run = All.FindIndex(run => run.Id == id && !run.HasEnded && run.LastBatch + 1 == batch);
@@ -25,7 +25,7 @@ internal sealed class ModelRuns(ModelEngine engine)
         return run >= 0;
     }
 
-    /// <summary>Uses up the numbers of the batches that may be in flight.</summary>
+    /// <summary>After a cut, skips the sequence numbers of the batches that may be in flight.</summary>
     public void Cut(uint id)
     {
         int run = All.FindIndex(run => run.Id == id);

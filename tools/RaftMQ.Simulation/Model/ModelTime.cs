@@ -2,7 +2,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>What time leads to, and work that earlier requests have left.</summary>
+/// <summary>Executes timed work, and pending work of earlier requests.</summary>
 internal sealed class ModelTime(ModelEngine engine)
 {
     private readonly Dictionary<uint, uint> _lastServed = [];
@@ -21,7 +21,7 @@ internal sealed class ModelTime(ModelEngine engine)
         .Where(queue => queue.Name.VirtualHost == host && queue.WakeMs <= engine.NowMs)
         .OrderBy(queue => queue.WakeMs).ThenBy(queue => queue.Id).FirstOrDefault();
 
-    /// <summary>The next queue with work after the one that was served last, round and round.</summary>
+    /// <summary>The next queue with work after the queue that was served last, in a round robin.</summary>
     private ModelQueue? NextWithWork(uint host) => engine.Queues.Where(queue => queue.Name.VirtualHost == host && queue.HasWork)
         .OrderBy(queue => queue.Id <= _lastServed.GetValueOrDefault(host)).ThenBy(queue => queue.Id).FirstOrDefault();
 

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Transactions: all operations are checked first, and then carried out.</summary>
+/// <summary>Transactions: all operations are checked first, and then executed.</summary>
 internal sealed class ModelTransactions(ModelEngine engine)
 {
     private const int MaxReceipts = 10_000;

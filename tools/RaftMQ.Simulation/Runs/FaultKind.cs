@@ -1,8 +1,7 @@
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// The kinds of faults. The seed turns each on or off and chooses its parameters. The command line
-/// uses these names.
+/// The kinds of faults. The seed turns each on or off and chooses its parameters. The command line uses these names.
 /// </summary>
 public enum FaultKind
 {
@@ -15,16 +14,16 @@ public enum FaultKind
     /// <summary>Messages are duplicated.</summary>
     Duplication,
 
-    /// <summary>Links stop for a while and then deliver everything that waited.</summary>
+    /// <summary>Links stall for a while and then deliver all queued messages.</summary>
     LinkStall,
 
-    /// <summary>The network is divided, in both directions or in one.</summary>
+    /// <summary>The network is partitioned, in both directions or in one direction.</summary>
     Partition,
 
-    /// <summary>Processes end at any step and start again.</summary>
+    /// <summary>Processes crash at any step and restart.</summary>
     Crash,
 
-    /// <summary>The power of machines fails, with unsynced data.</summary>
+    /// <summary>Machines lose power while they have unsynced data.</summary>
     PowerLoss,
 
     /// <summary>Processes pause while their clocks continue.</summary>
@@ -39,9 +38,7 @@ public enum FaultKind
     /// <summary>The disk is full for a while.</summary>
     FullDisk,
 
-    /// <summary>
-    /// Durable data is damaged: changed bits, unreadable pages, misdirected writes.
-    /// </summary>
+    /// <summary>Durable data is damaged: flipped bits, unreadable pages, misdirected writes.</summary>
     Corruption,
 
     /// <summary>A node loses its disk and starts with an empty one.</summary>
@@ -56,14 +53,12 @@ public enum FaultKind
     /// <summary>Sizes, windows and timeouts have random values.</summary>
     Settings,
 
-    /// <summary>Clients give up, repeat requests at other nodes, and repeat old requests.</summary>
+    /// <summary>Clients give up, retry requests at other nodes, and resend old requests.</summary>
     Clients,
 
     /// <summary>Nodes are added, removed, replaced and moved.</summary>
     Membership,
 
-    /// <summary>
-    /// Nodes get a newer program one after the other, and the cluster version rises.
-    /// </summary>
+    /// <summary>Nodes are upgraded one after the other, and the cluster version rises.</summary>
     Upgrade,
 }

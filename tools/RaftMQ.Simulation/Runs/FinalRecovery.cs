@@ -6,15 +6,11 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Simulation.Runs;
 
-/// <summary>
-/// The last phase of a run. All nodes lose power, and every disk must still contain its durable
-/// data.
-/// </summary>
+/// <summary>The last phase of a simulation. All nodes lose power, and every disk must still contain its durable data.</summary>
 internal static class FinalRecovery
 {
     /// <summary>
-    /// Opens each folder twice, with a power failure before each time. Everything that the first
-    /// opening has found must be durable.
+    /// Opens each folder twice, each time after a power failure. Everything that the first recovery finds must be durable.
     /// </summary>
     public static void Check(SimulatedCluster cluster)
     {

@@ -8,9 +8,8 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// The faults end in a random quorum of voters and continue elsewhere. This core must make progress
-/// (I19): it elects a leader, answers all requests, gets equal states, empties its queues, and does
-/// not change its leader without a reason.
+/// Ends the faults in a random quorum of voters, the core. Faults continue on the other nodes. The core must make progress (I19):
+/// elect a leader, respond to all requests, converge to one state, drain the queues, and not change the leader without a reason.
 /// </summary>
 internal sealed class LivenessPhase
 {
@@ -25,14 +24,11 @@ internal sealed class LivenessPhase
     private readonly List<SimulatedNode> _newcomers = [];
 
     /// <summary>
-    /// Nodes without faults that are not members, or may not be for long. One may lead until the
-    /// change that removes it is complete.
+    /// Healthy nodes that are not members, or may soon be removed. An outsider may be the leader until its removal is complete.
     /// </summary>
     private readonly List<SimulatedNode> _outsiders = [];
 
-    /// <summary>
-    /// Nodes of the core that stay members. Others may leave with a change that is in progress.
-    /// </summary>
+    /// <summary>The nodes of the core that stay members. A change in progress may remove the other nodes.</summary>
     private readonly List<SimulatedNode> _staying = [];
     private Membership[] _inForce = [];
     private bool _isAsExpected = true;
@@ -76,8 +72,8 @@ internal sealed class LivenessPhase
         _cluster.Serve(asked.Select(node => node.Id));
         _cluster.Clients.KeepOnly(asked);
 
-        // A slow link from outside may still hold messages of an earlier leader, which delay an
-        // election. The time starts when the last of them has arrived.
+        // A slow link from outside the core may still hold messages of an earlier leader, which delay an election. So the timeout
+        // starts when the last of these messages has arrived.
         yield return new Wait(_cluster, HasLeader, DelayFromOutsideUs());
         using IEnumerator<IEnumerable<Wait>> expectations = Expectations().GetEnumerator();
         while (_isAsExpected && expectations.MoveNext())
@@ -90,7 +86,7 @@ internal sealed class LivenessPhase
 
         if (_isAsExpected)
         {
-            // Nothing is left to receive. Clients that went on looking would be most of the events of a run.
+            // The queues are empty. If clients kept polling, their requests would be most of the events of a simulation.
             _cluster.Clients.Drain = false;
             int changes = _cluster.LeaderChanges;
             NodeId? leader = Leader?.Replica?.Identity.Server.Node;
@@ -109,20 +105,19 @@ internal sealed class LivenessPhase
     }
 
     /// <summary>
-    /// The longest election timeout in the core, by the slowest possible clock; at least twice the
-    /// shortest timeout.
+    /// The longest election timeout in the core, by the slowest possible clock; at least twice the shortest timeout.
     /// </summary>
     private long ElectionTimeoutUs =>
         Math.Max(2 * _plan.Replica.Raft.ElectionTimeoutTicks, _core.Max(node => node.Replica?.Core.ElectionTimeoutTicks ?? 0))
         * _plan.Replica.Raft.TickMilliseconds * 1_250L;
 
     /// <summary>
-    /// Whether requests to the staying nodes are enough. If nodes do not forward requests, or no
-    /// node certainly stays, requests must go to the leader.
+    /// Whether requests can be sent to the staying nodes. If forwarding is off, or no node is certain to stay, requests must go
+    /// to the leader.
     /// </summary>
     private bool ForwardsToLeader => _plan.Replica.Forward && _staying.Count > 0;
 
-    /// <summary>What must happen, in this order.</summary>
+    /// <summary>The conditions that the core must reach, in order.</summary>
     private IEnumerable<IEnumerable<Wait>> Expectations()
     {
         yield return Expect(HasLeader, TimeoutsToALeader, "no leader");
@@ -137,7 +132,7 @@ internal sealed class LivenessPhase
         yield return Expect(
             KnowIfTheyAreMembers, TimeoutsToTheEnd, "a member believes that it was removed, or a removed node does not know it");
 
-        // A new voter may replace the leader, which then hands over.
+        // A new voter may replace the leader, which then transfers leadership.
         yield return Expect(HasLeader, TimeoutsToALeader, "no leader at the end");
     }
 
@@ -166,9 +161,8 @@ internal sealed class LivenessPhase
     }
 
     /// <summary>
-    /// Whether these nodes are a majority in every configuration that may be in force. A change in
-    /// progress may be completed or reverted. Before the first commit, all initial nodes are
-    /// needed.
+    /// Whether these nodes are a majority in every configuration that may be in force. A change in progress may be completed or
+    /// reverted. Before the first commit, all initial nodes are needed.
     /// </summary>
     private bool IsMajority(List<SimulatedNode> nodes) => _inForce.Length == 0
         ? nodes.Count(node => node.Id <= _plan.InitialNodes) == _plan.InitialNodes
@@ -176,17 +170,13 @@ internal sealed class LivenessPhase
             membership => Majorities.IsMajority(membership, voter => nodes.Exists(node => node.Identity.Server == voter)));
 
     /// <summary>
-    /// Before the first commit every initial node is needed, because the creator of the cluster may
-    /// not know yet who voted for it.
+    /// Before the first commit every initial node is needed, because the creator of the cluster may not know its voters yet.
     /// </summary>
     private bool MayVote(SimulatedNode node) => !node.IsBroken && !node.Disk.IsDamaged
         && (_inForce.Length == 0 ? node.Id <= _plan.InitialNodes : node.Folder.KeepsIdentity
             && _inForce.Any(membership => membership.Counts(node.Identity.Server)));
 
-    /// <summary>
-    /// Whether a node stays a member. A node that is being removed or replaced may leave during
-    /// this phase.
-    /// </summary>
+    /// <summary>Whether a node stays a member. A node that is being removed or replaced may leave during this phase.</summary>
     private bool WillStay(SimulatedNode node)
     {
         var number = new NodeId((uint)node.Id);
@@ -216,8 +206,8 @@ internal sealed class LivenessPhase
     }
 
     /// <summary>
-    /// Chooses what happens to a node outside the core. A node that is about to become a voter has
-    /// no faults. The others are stopped, cut off, or can only send or only receive.
+    /// Chooses the faults of a node outside the core. A node that is about to become a voter has no faults. Other nodes are
+    /// stopped, are cut off, can only send, or can only receive.
     /// </summary>
     private void LeaveFaulty(SimulatedNode node)
     {
@@ -239,7 +229,7 @@ internal sealed class LivenessPhase
                 Heal(node);
                 break;
             case 5:
-                // It may believe that it is a voter, and must not disturb the others.
+                // The node may believe that it is a voter, and must not disrupt the core.
                 _outsiders.Add(node);
                 Heal(node);
                 break;
@@ -276,14 +266,11 @@ internal sealed class LivenessPhase
         ReferenceMachine? reference = _cluster.Model.Cluster?.Reference;
         reference?.CatchUp();
 
-        // Only its own session can empty an exclusive queue.
+        // Only the owning session can drain an exclusive queue.
         return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
     }
 
-    /// <summary>
-    /// The leader of the core. A previous leader that does not know it has been replaced does not
-    /// count.
-    /// </summary>
+    /// <summary>The leader of the core. A deposed leader that still believes it leads does not count.</summary>
     private SimulatedNode? Leader => SimulatedCluster.LeaderOf([.. _core, .. _newcomers, .. _outsiders]);
 
     private bool HasLeader() =>
@@ -292,9 +279,7 @@ internal sealed class LivenessPhase
     private bool IsVoter(SimulatedNode newcomer) =>
         _cluster.Model.Cluster?.Committed.Configuration.Membership?.Counts(newcomer.Identity.Server) == true;
 
-    /// <summary>
-    /// If all members have the newer program and no faults, the version of the cluster rises.
-    /// </summary>
+    /// <summary>If all members have the newer program and no faults, the version of the cluster rises.</summary>
     private bool IsRaised()
     {
         Membership? membership = _cluster.Model.Cluster?.Committed.Configuration.Membership;
@@ -305,10 +290,7 @@ internal sealed class LivenessPhase
 
     private IEnumerable<SimulatedNode> HealthyNodes => [.. _core, .. _newcomers, .. _outsiders];
 
-    /// <summary>
-    /// A node that was a member and is no longer one must know it. A member must not believe that
-    /// it was removed.
-    /// </summary>
+    /// <summary>A removed node must know of its removal. A member must not believe that it was removed.</summary>
     private bool KnowIfTheyAreMembers()
     {
         Membership? membership = _cluster.Model.Cluster?.Committed.Configuration.Membership;
@@ -331,8 +313,8 @@ internal sealed class LivenessPhase
 
     private IEnumerable<Wait> Expect(Func<bool> condition, int timeouts, string otherwise)
     {
-        // A late message of a previous leader may lengthen the election timeout meanwhile. A large
-        // snapshot in small pieces takes long, so the time starts again while it makes progress.
+        // A late message of a previous leader may lengthen the election timeout during the wait. A large snapshot in small pieces
+        // takes long, so the deadline restarts whenever a snapshot transfer makes progress.
         (long begun, long furthest, bool came) = (_cluster.Now, FurthestOfSnapshots, false);
         for (long left = timeouts * ElectionTimeoutUs; !came && left > 0
             && _cluster.Findings.First is null; left = begun + (timeouts * ElectionTimeoutUs) - _cluster.Now)
@@ -355,8 +337,8 @@ internal sealed class LivenessPhase
     private long FurthestOfSnapshots => _cluster.Nodes.Sum(node => node.FurthestOfSnapshots);
 
     /// <summary>
-    /// A leader may have changed the members just before this phase, with voters that have faults
-    /// now. Then progress is not guaranteed.
+    /// A leader may have changed the membership just before this phase, so that faulty nodes are voters. Then progress is not
+    /// guaranteed.
     /// </summary>
     private bool IsStillAMajority()
     {

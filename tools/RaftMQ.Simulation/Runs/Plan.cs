@@ -7,12 +7,11 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Everything that the seed decides before the run starts: the size of the cluster, the faults, and
-/// all settings.
+/// Everything that the seed decides before the simulation starts: the size of the cluster, the faults, and all settings.
 /// </summary>
 internal sealed class Plan
 {
-    /// <summary>How long a sync of a healthy disk takes, in microseconds.</summary>
+    /// <summary>The duration of a sync on a healthy disk, in microseconds.</summary>
     public const long HealthySyncUs = 300;
 
     private readonly HashSet<FaultKind> _on = [];
@@ -45,9 +44,6 @@ internal sealed class Plan
     }
 
     /// <summary>A cluster without clients and faults, for the playground to control.</summary>
-    /// <param name="seed">The seed.</param>
-    /// <param name="initialNodes">See <see cref="InitialNodes"/>.</param>
-    /// <param name="nodes">See <see cref="Nodes"/>.</param>
     /// <param name="adjust">Changes the default settings of the replicas.</param>
     public Plan(ulong seed, int initialNodes, int nodes, Func<ReplicaOptions, ReplicaOptions> adjust)
         : this(new SimulationOptions { Seed = seed, Events = 0, Profile = Profile.NoFaults })
@@ -65,10 +61,10 @@ internal sealed class Plan
 
     public RandomSource Random { get; }
 
-    /// <summary>How many nodes the first log entry names.</summary>
+    /// <summary>The number of nodes in the first log entry.</summary>
     public int InitialNodes { get; }
 
-    /// <summary>How many nodes there are, with those that may be added later.</summary>
+    /// <summary>The number of all nodes, including nodes that may be added later.</summary>
     public int Nodes { get; }
 
     public int Clients { get; }
@@ -84,21 +80,13 @@ internal sealed class Plan
     /// <summary>The maximum time until a thread wakes up, in microseconds.</summary>
     public int MaxTurnDelayUs { get; }
 
-    /// <summary>
-    /// Whether faults start with the first node, and not after the cluster was created.
-    /// </summary>
+    /// <summary>Whether faults begin when the first node starts, instead of after the creation of the cluster.</summary>
     public bool HasFaultsAtStart { get; }
 
-    /// <summary>
-    /// Whether more nodes than a quorum can lose may have damaged data. Then only safety is
-    /// checked.
-    /// </summary>
+    /// <summary>Whether data may be damaged on more nodes than a quorum can tolerate. Then only safety is checked.</summary>
     public bool ChecksSafetyOnly { get; }
 
-    /// <summary>
-    /// The nodes whose durable data may be damaged or lost. The other nodes are a quorum that has
-    /// all data.
-    /// </summary>
+    /// <summary>The nodes whose durable data may be damaged or lost. The other nodes are a quorum that has all data.</summary>
     public IReadOnlyList<int> Vulnerable { get; }
 
     public NetworkConditions Network { get; }
@@ -144,7 +132,7 @@ internal sealed class Plan
         return clock;
     }
 
-    /// <summary>A node as a member, at its first address.</summary>
+    /// <summary>The membership record of a node, with its initial addresses.</summary>
     public static Member MemberOf(int id) => new(new NodeId((uint)id), 0, $"peer{id}:1", $"client{id}:1");
 
     private static int DrawNodes(RandomSource random) => random.Below(100) switch
@@ -162,7 +150,7 @@ internal sealed class Plan
         RandomSource random = Random.Fork(Purpose.Kinds);
         foreach (FaultKind kind in Enum.GetValues<FaultKind>())
         {
-            // A quarter of the runs have an upgrade.
+            // A quarter of the simulations have an upgrade.
             bool isDrawn = random.Percent(kind == FaultKind.Upgrade ? 25 : 50);
             bool isWanted = options.Profile switch
             {
@@ -199,8 +187,8 @@ internal sealed class Plan
     }
 
     /// <summary>
-    /// If nodes are added later, one of them may be vulnerable in place of an initial node, in half
-    /// of the runs. The operator adds it only if the other nodes stay a majority.
+    /// In half of the simulations that add nodes, an added node is vulnerable instead of an initial node. The operator adds the
+    /// vulnerable node only if the other nodes stay a majority.
     /// </summary>
     private int[] WithAddedNode(int[] initialNodes)
     {
@@ -231,8 +219,8 @@ internal sealed class Plan
     }
 
     /// <summary>
-    /// If request keys expire soon, a late repetition may rightly be executed twice. So such
-    /// runs have no faults that delay requests for longer than the window.
+    /// If request keys expire soon, a late retry may correctly be executed twice. So a simulation with a short key window has no
+    /// faults that delay requests for longer than the window.
     /// </summary>
     private void Settle()
     {

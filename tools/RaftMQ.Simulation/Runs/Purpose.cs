@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// The purposes of random numbers. Each purpose has its own numbers, so that leaving out one kind
-/// of fault does not change the others.
+/// The ids of the random sequences. Each purpose has its own sequence, so that turning off one kind of fault does not change the
+/// other faults.
 /// </summary>
 internal static class Purpose
 {
@@ -14,21 +14,21 @@ internal static class Purpose
     public const ulong Settings = 6;
     public const ulong Liveness = 7;
 
-    /// <summary>Plus the fault kind.</summary>
+    /// <summary>A base value: add the <see cref="FaultKind"/>.</summary>
     public const ulong Faults = 100;
 
-    /// <summary>Plus the node.</summary>
+    /// <summary>A base value: add the node id.</summary>
     public const ulong Node = 200;
 
-    /// <summary>Plus the node.</summary>
+    /// <summary>A base value: add the node id.</summary>
     public const ulong Ids = 300;
 
-    /// <summary>Plus the node.</summary>
+    /// <summary>A base value: add the node id.</summary>
     public const ulong Disks = 400;
 
-    /// <summary>Plus the node.</summary>
+    /// <summary>A base value: add the node id.</summary>
     public const ulong Clocks = 500;
 
-    /// <summary>Plus the client.</summary>
+    /// <summary>A base value: add the client id.</summary>
     public const ulong Client = 1_000;
 }

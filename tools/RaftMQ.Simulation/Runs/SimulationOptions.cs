@@ -1,21 +1,21 @@
 namespace RaftMQ.Simulation.Runs;
 
-/// <summary>The options of a run.</summary>
+/// <summary>The options of a simulation.</summary>
 public sealed record SimulationOptions
 {
     /// <summary>The seed, from which all random numbers come.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>For how many events faults happen. The liveness phase follows.</summary>
+    /// <summary>The length of the fault phase, in events. The liveness phase follows.</summary>
     public required int Events { get; init; }
 
     /// <summary>
-    /// The number of events over which the faults are planned; null for <see cref="Events"/>. A
-    /// shorter run with the same horizon is exactly the beginning of the longer one.
+    /// The number of events over which the faults are planned; null for <see cref="Events"/>. With the same horizon, a shorter
+    /// simulation is an exact prefix of a longer simulation.
     /// </summary>
     public int? Horizon { get; init; }
 
-    /// <summary>Kinds of faults that are left out. This helps to find a shorter failure.</summary>
+    /// <summary>The kinds of faults that are turned off, to shrink a failing simulation.</summary>
     public IReadOnlySet<FaultKind> Without { get; init; } = new HashSet<FaultKind>();
 
     /// <summary>Limits what the seed may choose.</summary>
@@ -24,10 +24,10 @@ public sealed record SimulationOptions
     /// <summary>Receives each line of the trace; null if there is no trace.</summary>
     public Action<string>? Trace { get; init; }
 
-    /// <summary>The size of a log segment, for a test that needs a certain one; null to let the seed choose.</summary>
+    /// <summary>The size of a log segment, for tests that need a fixed size; null to let the seed choose.</summary>
     internal int? SegmentBytes { get; init; }
 
-    /// <summary>The part after "#" of the URL at which the playground shows this run.</summary>
+    /// <summary>The URL fragment (after "#") at which the playground shows this simulation.</summary>
     public string ToAddress() =>
         $"run={Seed}&events={Events}" + (Horizon is { } horizon ? $"&horizon={horizon}" : string.Empty)
         + (Profile == Profile.Any ? string.Empty : $"&profile={Profile}")
@@ -40,9 +40,7 @@ public enum Profile
     /// <summary>No limits.</summary>
     Any,
 
-    /// <summary>
-    /// No faults. A failure shows an error in the simulation or in the simplest case.
-    /// </summary>
+    /// <summary>No faults. A failure shows a bug in the simulator, or on the fault-free path of the broker.</summary>
     NoFaults,
 
     /// <summary>Crashes, power failures and damaged disks.</summary>

@@ -3,15 +3,14 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Runs;
 
-/// <summary>The result of a run. It is the same for the same options.</summary>
+/// <summary>The result of a simulation. The same options give the same result.</summary>
 public sealed record SimulationResult
 {
-    /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }
 
     /// <summary>
-    /// The number of handled inputs, messages, finished disk work and client requests, with the
-    /// liveness phase and without ticks.
+    /// The number of handled inputs: messages, finished disk work and client requests. Includes the liveness phase; excludes
+    /// ticks.
     /// </summary>
     public required long Events { get; init; }
 
@@ -22,30 +21,28 @@ public sealed record SimulationResult
     public required long Messages { get; init; }
 
     /// <summary>
-    /// How many topics with at least one publish the linearizability search checked, too (Wing and
-    /// Gong, Lowe).
+    /// The number of topics with at least one publish that the linearizability search (Wing and Gong, Lowe) also checked.
     /// </summary>
     public int CheckedByWgl { get; init; }
 
-    /// <summary>How many topics were not checked, because the engine took two requests with one key for the same.</summary>
+    /// <summary>The number of topics that were not checked, because the engine confused two requests with the same key.</summary>
     public int SkippedByWgl { get; init; }
 
-    /// <summary>How many checks of invariants there were.</summary>
+    /// <summary>The number of invariant checks.</summary>
     public required long Checks { get; init; }
 
     /// <summary>How often each situation was reached, by <see cref="Situation"/>.</summary>
     public required IReadOnlyList<long> Reached { get; init; }
 
-    /// <summary>A hash of all events. It is the same on every machine.</summary>
+    /// <summary>A hash of all events, the same on every machine.</summary>
     public required ulong TraceHash { get; init; }
 
     /// <summary>The first problem, or null.</summary>
     public required Finding? Failure { get; init; }
 
     /// <summary>
-    /// A hash of this result. It is the same on every machine for the same options. Of an error
-    /// message it contains only the first line, because the rest may be a stack trace that depends
-    /// on the compiler.
+    /// A hash of this result, the same on every machine for the same options. Only the first line of an error message is hashed,
+    /// because the rest may be a stack trace that depends on the compiler.
     /// </summary>
     public ulong Digest
     {
@@ -65,6 +62,6 @@ public sealed record SimulationResult
         }
     }
 
-    /// <summary>The last lines of the trace before the failure; empty if there is none.</summary>
+    /// <summary>The last lines of the trace before the failure; empty if nothing failed.</summary>
     public required IReadOnlyList<string> LastLines { get; init; }
 }

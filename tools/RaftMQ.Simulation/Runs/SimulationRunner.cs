@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// A run has these phases: the cluster is created; faults happen; the faults end in a quorum, which
-/// must then answer all requests; the history is checked; every disk is recovered and checked.
+/// Runs the phases of a simulation: the cluster is created; faults happen; the faults end in a quorum, which must then respond to
+/// all requests; the history is checked; every disk is recovered and checked.
 /// </summary>
 public static class SimulationRunner
 {
@@ -15,12 +15,10 @@ public static class SimulationRunner
     private const long FormationUs = 30 * Second;
     private const long LongestFaultPhaseUs = 600 * Second;
 
-    /// <summary>Runs one seed.</summary>
-    /// <param name="options">What to run.</param>
-    /// <returns>The result. It is the same on every machine for the same options.</returns>
+    /// <summary>Simulates one seed. The same options give the same result on every machine.</summary>
     public static SimulationResult Make(SimulationOptions options) => Finish(new SteppedSimulation(options), options.Seed);
 
-    /// <summary>Runs the rest of a run, and checks it.</summary>
+    /// <summary>Finishes a simulation and checks the outcome.</summary>
     internal static SimulationResult Finish(SteppedSimulation run, ulong seed)
     {
         SimulatedCluster cluster = run.StepToEnd();
@@ -42,10 +40,10 @@ public static class SimulationRunner
         };
     }
 
-    /// <summary>Runs a cluster until all clients have their answers, or until a failure.</summary>
+    /// <summary>Runs a cluster until all clients have their responses, or until a check fails.</summary>
     internal static SimulatedCluster RunCluster(SimulationOptions options) => new SteppedSimulation(options).StepToEnd();
 
-    /// <summary>What a run waits for. The code between two waits starts the next phase.</summary>
+    /// <summary>The waits of a simulation, in order. The code between two waits starts the next phase.</summary>
     internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, SimulationOptions options)
     {
         foreach (Wait wait in WithFaults(cluster, cluster.Plan, options.Events, options.Horizon ?? options.Events))
@@ -59,7 +57,7 @@ public static class SimulationRunner
         }
     }
 
-    /// <summary>Checks the history, unless the run has failed, and then every disk.</summary>
+    /// <summary>Checks the history, unless the simulation has failed, and then every disk.</summary>
     internal static HistoryResult? CheckAtEnd(SimulatedCluster cluster)
     {
         HistoryResult? result = cluster.Findings.First is null ? Check(cluster) : null;
@@ -68,7 +66,7 @@ public static class SimulationRunner
         return result;
     }
 
-    /// <summary>What clients saw in a finished run, and what was committed.</summary>
+    /// <summary>What clients saw in a finished simulation, and what was committed.</summary>
     internal static History HistoryOf(SimulatedCluster cluster)
     {
         Invariants.ReferenceMachine? reference = cluster.Model.Cluster?.Reference;

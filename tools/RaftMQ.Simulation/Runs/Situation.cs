@@ -1,7 +1,7 @@
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Rare situations that runs must reach. If no run reaches one, the simulation has a gap.
+/// Rare situations that simulations must reach. A situation that no simulation reaches is a gap in the coverage.
 /// </summary>
 public enum Situation
 {
@@ -21,14 +21,11 @@ public enum Situation
     PreVoteRefused,
 
     /// <summary>
-    /// A node stopped during a write. Its next process found the new term or vote of a write, but
-    /// not all of its log entries.
+    /// A node stopped during a write. Its next process found the new term or vote of a write, but not all of its log entries.
     /// </summary>
     CrashBetweenTermAndLog,
 
-    /// <summary>
-    /// Recovery removed the rest of a torn write after the last complete record of the log.
-    /// </summary>
+    /// <summary>Recovery truncated a torn write after the last complete record of the log.</summary>
     TornTailCut,
 
     /// <summary>Damage in the middle of the log was found.</summary>
@@ -40,7 +37,7 @@ public enum Situation
     /// <summary>A change of the configuration was uncommitted when the leader changed.</summary>
     PendingChangeAtFailover,
 
-    /// <summary>A read was sent to one leader and confirmed by another.</summary>
+    /// <summary>A read was sent to one leader and confirmed by another leader.</summary>
     ReadOutlivedLeader,
 
     /// <summary>A repeated key returned the first result after the leader had changed.</summary>
@@ -49,12 +46,10 @@ public enum Situation
     /// <summary>A repeated key returned the first result after its node had restarted.</summary>
     DedupHitAfterRestart,
 
-    /// <summary>A key was used again after its window and counted as new.</summary>
+    /// <summary>A key was reused after its window had ended, and counted as new.</summary>
     KeyExpiredThenUsed,
 
-    /// <summary>
-    /// A publish was refused because the disk was full, and later ones were accepted.
-    /// </summary>
+    /// <summary>A publish was refused because the disk was full, and a later publish was accepted.</summary>
     DiskFullRefusedAndRecovered,
 
     /// <summary>A new incarnation of a former voter was asked for a vote and refused it.</summary>
@@ -66,15 +61,13 @@ public enum Situation
     /// <summary>A voter that was added later lost its disk.</summary>
     LateMemberLostItsDisk,
 
-    /// <summary>
-    /// A message was read from the disk, because its entry was no longer in memory.
-    /// </summary>
+    /// <summary>A message was read from the disk, because its entry was no longer in memory.</summary>
     BodyReadBack,
 
     /// <summary>A node started from a snapshot.</summary>
     RestoredFromSnapshot,
 
-    /// <summary>A damaged snapshot was skipped. An older one or the log was used.</summary>
+    /// <summary>A damaged snapshot was skipped. An older snapshot or the log was used.</summary>
     DamagedSnapshotIgnoredDamage,
 
     /// <summary>The leader changed while a node received a snapshot.</summary>
@@ -83,12 +76,10 @@ public enum Situation
     /// <summary>A snapshot replaced a log with conflicting entries.</summary>
     InstallOverConflictingLog,
 
-    /// <summary>A node that was behind the log received a snapshot.</summary>
+    /// <summary>A node that was behind the start of the leader's log received a snapshot.</summary>
     SnapshotInstalled,
 
-    /// <summary>
-    /// A node whose damaged folder was set aside is a voter again and has all data.
-    /// </summary>
+    /// <summary>A node whose damaged folder was set aside is a voter again and has all data.</summary>
     DamagedNodeHealed,
 
     /// <summary>A leader proposed a configuration without itself.</summary>
@@ -104,39 +95,33 @@ public enum Situation
     LearnersPromotedTogether,
 
     /// <summary>
-    /// A leader proposed a joint configuration with disjoint majorities of old and new voters. Only
-    /// asking both is safe.
+    /// A leader proposed a joint configuration whose old and new voters can form disjoint majorities. Safety then needs both
+    /// majorities.
     /// </summary>
     DisjointMajorities,
 
-    /// <summary>
-    /// A publish was refused because the memory was full, and later ones were accepted.
-    /// </summary>
+    /// <summary>A publish was refused because the memory was full, and a later publish was accepted.</summary>
     MemoryFullRefusedAndRecovered,
 
-    /// <summary>An entry took so much work that its last requests were not executed.</summary>
+    /// <summary>An entry exceeded its work limit, so its last requests were not executed.</summary>
     EntryCut,
 
     /// <summary>A dead letter waited in its queue, because a limit of messages or memory was reached.</summary>
     DeadLetterWaitedForSpace,
 
-    /// <summary>
-    /// Log time was far behind and jumped to the time that the clocks of a majority showed.
-    /// </summary>
+    /// <summary>Log time was far behind, and jumped to the wall-clock time of a majority.</summary>
     LogTimeJumped,
 
-    /// <summary>
-    /// A lease ended after its client had sent a settle, and before it was applied.
-    /// </summary>
+    /// <summary>A lease ended after its client had sent a settle, and before the settle was applied.</summary>
     LeaseEndedDuringSettle,
 
     /// <summary>A settle named a receipt that was no longer valid.</summary>
     StaleReceiptRefused,
 
-    /// <summary>A message was handed out again after the leader had changed.</summary>
+    /// <summary>A message was redelivered after the leader had changed.</summary>
     RedeliveredAfterFailover,
 
-    /// <summary>A subscribed consumer got a message.</summary>
+    /// <summary>A message was delivered to a subscribed consumer.</summary>
     ConsumerServed,
 
     /// <summary>A message had failed too often and was parked.</summary>
@@ -145,28 +130,25 @@ public enum Situation
     /// <summary>A parked message was made ready again.</summary>
     MessageRedriven,
 
-    /// <summary>
-    /// A leader committed an entry of an earlier leader, and with it a dead letter went to another
-    /// queue.
-    /// </summary>
+    /// <summary>A leader committed an entry of an earlier leader, and this entry moved a dead letter to another queue.</summary>
     DeadLetterDuringFailover,
 
-    /// <summary>A dead letter was sent back to the queue that gave it up.</summary>
+    /// <summary>A dead letter was sent back to its source queue.</summary>
     DeadLetterReturned,
 
     /// <summary>A node sent a transaction again, because the leader had changed.</summary>
     TransactionSentToNextLeader,
 
-    /// <summary>A take waited and got a message that was published later.</summary>
+    /// <summary>A long poll received a message that was published after the poll began.</summary>
     LongPollWoken,
 
-    /// <summary>A leader ended the run of a process that had just ended.</summary>
+    /// <summary>A leader ended the run of a process that had just exited.</summary>
     DeadRunEnded,
 
     /// <summary>The cluster ended the run of a process that was alive.</summary>
     LiveRunEnded,
 
-    /// <summary>A leader got a batch that was already in its log, and dropped it.</summary>
+    /// <summary>A leader dropped a batch that was already in its log.</summary>
     RepeatedBatchDropped,
 
     /// <summary>A leader raised the version of the cluster.</summary>
@@ -175,110 +157,78 @@ public enum Situation
     /// <summary>A node found a version of the cluster that its program does not support.</summary>
     VersionRefused,
 
-    /// <summary>
-    /// A lease had ended, nobody else got the message, and its last holder accepted it.
-    /// </summary>
+    /// <summary>A lease had ended, the message was not redelivered, and the last holder accepted the message.</summary>
     LateAcceptDone,
 
     /// <summary>
-    /// One entry ended a lease and gave the message to a consumer. The accept of the first holder
-    /// was refused.
+    /// One entry ended a lease and delivered the message to a consumer. The accept of the first holder was refused.
     /// </summary>
     LateAcceptAfterRedelivery,
 
-    /// <summary>
-    /// A message was released. Another node sent an extend or accept with the same receipt, which
-    /// was refused.
-    /// </summary>
+    /// <summary>A message was released. Another node sent an extend or accept with the same receipt, which was refused.</summary>
     ReleasedReceiptRefused,
 
-    /// <summary>
-    /// A batch was sent to an earlier leader in vain, and the next batch reached the new leader
-    /// first.
-    /// </summary>
+    /// <summary>A batch was lost with an earlier leader, and the next batch reached the new leader first.</summary>
     GapAfterFailover,
 
-    /// <summary>
-    /// The run of a live process was ended. Later acknowledgements of its consumers changed
-    /// nothing.
-    /// </summary>
+    /// <summary>The run of a live process was ended. Later acknowledgements of its consumers changed nothing.</summary>
     SettleOfEndedRun,
 
-    /// <summary>
-    /// A settle named a message of a deleted queue, while a new queue had the same name.
-    /// </summary>
+    /// <summary>A settle named a message of a deleted queue, while a new queue had the same name.</summary>
     ReceiptOfPredecessor,
 
     /// <summary>
-    /// A connection was lost. Some of its messages had been sent, and others returned as unseen.
+    /// A connection was lost. Some of its messages had been sent, and the unsent messages were returned as unseen.
     /// </summary>
     SessionLostWithUnsent,
 
-    /// <summary>
-    /// One settle had messages of a cancelled consumer and of another one of the same session.
-    /// </summary>
+    /// <summary>One settle had messages of a cancelled consumer and of another consumer of the same session.</summary>
     SettleOverTwoConsumers,
 
-    /// <summary>
-    /// A transaction with publishes was refused, because its lease had ended and somebody else got
-    /// the message.
-    /// </summary>
+    /// <summary>A transaction with publishes was refused, because its lease had ended and the message was redelivered.</summary>
     LateTransactionRefused,
 
     /// <summary>
-    /// A client read an answer that its node took for lost. The next lease of the message ended.
-    /// Then the accept of the first client was refused.
+    /// A client read a response that its node considered lost. The next lease of the message ended. Then the accept of the first
+    /// client was refused.
     /// </summary>
     UnseenReceiptRefused,
 
     /// <summary>
-    /// An expired message was parked, because its dead-letter queue was full. That queue sends its
-    /// own dead letters back.
+    /// An expired message was parked, because its dead-letter queue was full. The two queues send dead letters to each other.
     /// </summary>
     ExpiredIntoFullQueue,
 
     /// <summary>
-    /// A delay ended while all nodes were down. Afterwards log time caught up, and the message was
-    /// no longer delayed.
+    /// A delay ended while all nodes were down. Afterwards log time caught up, and the message was no longer delayed.
     /// </summary>
     DueDuringOutage,
 
-    /// <summary>A leader got a batch without the one before it, and dropped it.</summary>
+    /// <summary>A leader dropped a batch, because the previous batch was missing.</summary>
     GapDropped,
 
-    /// <summary>
-    /// A request had used up its budget, and the rest of its work was left to the next leader.
-    /// </summary>
+    /// <summary>A request had used up its work budget, and the remaining work was left to the next leader.</summary>
     WorkLeftAtFailover,
 
-    /// <summary>A node restored a snapshot in which a queue had work left.</summary>
+    /// <summary>A node restored a snapshot in which a queue had pending work.</summary>
     WorkLeftInSnapshot,
 
-    /// <summary>
-    /// The OpenRun of a dead process came after that of the next process, and changed nothing.
-    /// </summary>
+    /// <summary>The OpenRun of a dead process arrived after the OpenRun of the next process, and changed nothing.</summary>
     LateOpenRun,
 
     /// <summary>A process installed a snapshot in which its own run had not ended.</summary>
     InstallInLiveRun,
 
-    /// <summary>A queue with a single active consumer went on with another consumer.</summary>
+    /// <summary>A queue with a single active consumer switched to another consumer.</summary>
     ActiveConsumerChanged,
 
-    /// <summary>
-    /// A message that had failed often found no idle consumer in time, and became ready like
-    /// others.
-    /// </summary>
+    /// <summary>An isolated message found no idle consumer in time, and became an ordinary ready message.</summary>
     IsolationEnded,
 
-    /// <summary>
-    /// A repeated key returned the first result, which its node knew from a snapshot.
-    /// </summary>
+    /// <summary>A repeated key returned the first result, which its node knew from a snapshot.</summary>
     DedupHitAfterRestore,
 
-    /// <summary>
-    /// A consumer lost a message while the delivery waited for its body. The delivery was dropped.
-    /// </summary>
+    /// <summary>A consumer lost a message while the delivery waited for its body. The delivery was dropped.</summary>
     BodyGoneDuringRead,
 
     /// <summary>The wall clock of one node of at least three jumped.</summary>
@@ -287,25 +237,25 @@ public enum Situation
     /// <summary>An exclusive queue was deleted, because its session or run had ended.</summary>
     ExclusiveQueueDeleted,
 
-    /// <summary>A queue was deleted, because its last consumer had gone.</summary>
+    /// <summary>An auto-delete queue was deleted, because its last consumer had ended.</summary>
     QueueAutoDeleted,
 
-    /// <summary>A queue was deleted, because nobody had used it.</summary>
+    /// <summary>A queue was deleted, because it had been unused for too long.</summary>
     UnusedQueueExpired,
 
-    /// <summary>A queue with a policy handed out a message.</summary>
+    /// <summary>A queue with a policy delivered a message.</summary>
     DeliveredUnderPolicy,
 
-    /// <summary>A queue outside the default virtual host handed out a message.</summary>
+    /// <summary>A queue outside the default virtual host delivered a message.</summary>
     DeliveredInVirtualHost,
 
-    /// <summary>A direct exchange led a message to a queue.</summary>
+    /// <summary>A direct exchange routed a message to a queue.</summary>
     RoutedByKey,
 
-    /// <summary>A headers exchange led a message to a queue.</summary>
+    /// <summary>A headers exchange routed a message to a queue.</summary>
     RoutedByHeaders,
 
-    /// <summary>A leader has read the headers of dead letters from its log, and proposed them.</summary>
+    /// <summary>A leader read the headers of dead letters from its log, and proposed an entry with these headers.</summary>
     DeadLetterHeadersRead,
 
     /// <summary>All nodes were idle, and ticked slowly.</summary>

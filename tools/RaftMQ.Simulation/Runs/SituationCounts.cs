@@ -1,6 +1,6 @@
 namespace RaftMQ.Simulation.Runs;
 
-/// <summary>Counts how often a run reached each situation.</summary>
+/// <summary>Counts how often a simulation reached each situation.</summary>
 internal sealed class SituationCounts
 {
     private readonly long[] _counts = new long[Enum.GetValues<Situation>().Length];

@@ -3,7 +3,7 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Goes through <see cref="SimulationRunner.Phases"/> one event at a time, so that the playground can stop a run
+/// Steps through <see cref="SimulationRunner.Phases"/> one event at a time, so that the playground can stop a simulation
 /// anywhere.
 /// </summary>
 internal sealed class SteppedSimulation
@@ -22,7 +22,7 @@ internal sealed class SteppedSimulation
 
     public bool HasEnded { get; private set; }
 
-    /// <summary>Handles the next event. The run must not have ended.</summary>
+    /// <summary>Handles the next event. The simulation must not have ended.</summary>
     public void Step()
     {
         Cluster.HandleNext();

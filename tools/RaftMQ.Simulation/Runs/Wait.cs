@@ -2,9 +2,7 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Simulation.Runs;
 
-/// <summary>
-/// A wait until a condition is true, the time is over, or a check has failed. It begins now.
-/// </summary>
+/// <summary>Waits until a condition is true, the timeout expires, or a check fails. The timeout starts at construction.</summary>
 internal sealed class Wait(SimulatedCluster cluster, Func<bool> until, long atMostUs)
 {
     private readonly long _endsAt = cluster.Now + atMostUs;

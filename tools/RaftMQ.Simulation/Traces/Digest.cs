@@ -1,8 +1,7 @@
 namespace RaftMQ.Simulation.Traces;
 
 /// <summary>
-/// A hash of numbers and texts in their order. It is the same on every machine, unlike the hash
-/// codes of .NET.
+/// An order-dependent hash of numbers and strings. Unlike .NET hash codes, the value is the same on every machine.
 /// </summary>
 internal struct Digest()
 {
@@ -25,7 +24,7 @@ internal struct Digest()
         }
     }
 
-    /// <summary>Adds the characters of a text. A missing text differs from an empty one.</summary>
+    /// <summary>Adds the characters of a string. Null hashes differently from an empty string.</summary>
     public void Add(string? text)
     {
         Add(text is null ? 0 : (ulong)text.Length + 1);

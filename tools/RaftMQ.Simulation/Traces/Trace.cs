@@ -1,9 +1,8 @@
 namespace RaftMQ.Simulation.Traces;
 
 /// <summary>
-/// Records all events of a run, in order. It always computes a hash, to compare two runs, and keeps
-/// the last events for a failure. It formats text only on demand, because that would cost more than
-/// the run itself.
+/// Records all events of a simulation, in order. The trace always computes a hash, to compare two simulations, and keeps the last
+/// events for a failure report. Text is formatted only on demand, because formatting costs more than the simulation.
 /// </summary>
 internal sealed class Trace(Action<string>? sink)
 {
@@ -43,14 +42,12 @@ internal sealed class Trace(Action<string>? sink)
         sink?.Invoke(slot.ToString());
     }
 
-    /// <summary>Adds a number to the last event. It is in the hash, but not in the text.</summary>
+    /// <summary>Adds a number to the hash of the last event, but not to the formatted line.</summary>
     public void Add(ulong number) => _digest.Add(number);
 
-    /// <summary>Adds bytes to the last event. They are in the hash, but not in the text.</summary>
+    /// <summary>Adds bytes to the hash of the last event, but not to the formatted line.</summary>
     public void Add(ReadOnlyMemory<byte> bytes) => _digest.Add(bytes.Span);
 
-    /// <summary>
-    /// Adds a text to the last event. It is in the hash, but not in the formatted line.
-    /// </summary>
+    /// <summary>Adds a string to the hash of the last event, but not to the formatted line.</summary>
     public void Add(string? text) => _digest.Add(text);
 }

@@ -2,15 +2,10 @@ using System.Globalization;
 
 namespace RaftMQ.Simulation.Traces;
 
-/// <summary>One event of the trace. It is formatted only on demand.</summary>
+/// <summary>One event of the trace, formatted only on demand.</summary>
 /// <param name="At">The simulated time, in microseconds.</param>
-/// <param name="Node">The node; 0 if it concerns the whole cluster.</param>
-/// <param name="Kind">The kind of event.</param>
-/// <param name="A">The first detail: see <see cref="LabelsOf"/>.</param>
-/// <param name="B">The second detail.</param>
-/// <param name="C">The third detail.</param>
-/// <param name="D">The fourth detail.</param>
-/// <param name="Text">A text, or null.</param>
+/// <param name="Node">The node id; 0 for an event of the whole cluster.</param>
+/// <param name="A">The first of four values. <see cref="LabelsOf"/> gives their meanings.</param>
 internal readonly record struct TraceFact(long At, int Node, TraceKind Kind, long A, long B, long C, long D, string? Text)
 {
     public override string ToString()
