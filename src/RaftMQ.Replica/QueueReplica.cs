@@ -176,7 +176,7 @@ public sealed class QueueReplica
     /// <summary>Whether there is work without a new input: entries that wait to be applied.</summary>
     public bool HasWork { get; private set; }
 
-    /// <summary>Why the replica has ended by itself; null while it runs. After that it takes no input.</summary>
+    /// <summary>Why the replica has ended by itself; null while it runs. An ended replica accepts no input.</summary>
     public ReplicaEnd? End => _context.End;
 
     /// <summary>Whether this leader is stopping and waits for a successor. Not if all other nodes are stopping, too.</summary>

@@ -12,6 +12,6 @@ public enum ReplicaEndReason
     ClusterAbandoned,
 }
 
-/// <summary>The end of a replica. It takes no further input.</summary>
+/// <summary>The end of a replica. The replica accepts no further input.</summary>
 /// <param name="Reason">Why the replica has ended.</param>
 public sealed record ReplicaEnd(ReplicaEndReason Reason);

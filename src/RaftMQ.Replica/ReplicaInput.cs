@@ -22,7 +22,7 @@ public sealed record RequestInput(PendingRequest Request) : ClientInput;
 /// <summary>The client of a request has disconnected. The request ends, and what was not proposed yet is not done.</summary>
 public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 
-/// <summary>The node is about to stop. It takes no new requests, and a leader can hand leadership over.</summary>
+/// <summary>The node is about to stop. The node accepts no new requests, and a leader can transfer leadership.</summary>
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 

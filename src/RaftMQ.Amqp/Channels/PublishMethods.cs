@@ -78,7 +78,7 @@ internal sealed class PublishMethods : IPublishListener
     public bool IsUnderWay => _next != FrameType.Method;
 
     /// <summary>Counts a tick of a timer. Thread-safe.</summary>
-    /// <returns>How many ticks the current message has been under way; 0 if none is.</returns>
+    /// <returns>How many ticks the current message has been in progress; 0 if there is no current message.</returns>
     public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
 
     /// <summary>Handles the method frame. Ends when the publisher has space for the message.</summary>

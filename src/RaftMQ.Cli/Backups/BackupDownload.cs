@@ -43,7 +43,8 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         {
             string text = await WithTimeoutAsync(ChunkTimeout, response.Content.ReadAsStringAsync, cancellation);
             throw Refused(
-                $"responded {(int)response.StatusCode}: {EntryText.Printable(text[..Math.Min(text.Length, MaxResponseCharacters)])}");
+                $"responded {(int)response.StatusCode}: "
+                + $"{EntryText.Printable(text[..Math.Min(text.Length, MaxResponseCharacters)])}");
         }
 
         await using Stream body = await response.Content.ReadAsStreamAsync(cancellation);

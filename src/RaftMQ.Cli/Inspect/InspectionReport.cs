@@ -176,7 +176,7 @@ internal sealed record ListedReport
 
     public int? PayloadBytes { get; init; }
 
-    /// <summary>The run that sent the entry, and the number of the entry in it. Missing if a leader proposed it.</summary>
+    /// <summary>The run that sent the entry, and the batch's sequence number. Missing if a leader proposed the entry.</summary>
     public BatchReport? Batch { get; init; }
 
     /// <summary>The requests of the entry. Missing if this program cannot decode the requests.</summary>

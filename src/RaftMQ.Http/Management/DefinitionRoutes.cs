@@ -9,8 +9,8 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// Virtual hosts, policies, queues, exchanges and bindings as one object, to take them to another
-/// cluster or from RabbitMQ.
+/// Exports and imports virtual hosts, policies, queues, exchanges and bindings as one object, to move them to another cluster or
+/// from RabbitMQ.
 /// </summary>
 internal sealed class DefinitionRoutes(HttpService service)
 {
@@ -20,7 +20,7 @@ internal sealed class DefinitionRoutes(HttpService service)
     /// <summary>Policies of <c>/v1</c> for which RabbitMQ has no key. It would refuse them, but ignores this list.</summary>
     private const string NativePolicies = "raftmq_policies";
 
-    /// <summary>So many requests are under way at a time.</summary>
+    /// <summary>The most concurrent requests of an import.</summary>
     private const int AtOnce = 100;
 
     public void Map(IEndpointRouteBuilder routes)
@@ -129,8 +129,8 @@ internal sealed class DefinitionRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Adds everything that is not there yet. Users and their permissions are left out. If
-    /// something is refused, what came before it stays, and the import can be repeated.
+    /// Adds everything that does not exist yet, except users and their permissions. After a refusal, the earlier items stay, and
+    /// the import can be repeated.
     /// </summary>
     private async Task ImportAsync(HttpContext context)
     {

@@ -15,7 +15,7 @@ internal sealed class ExchangeRoutes(HttpService service)
         routes.MapDelete("/exchanges/{vhost}/{exchange}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
     }
 
-    /// <summary>The exchange in the path. The default one has a name there.</summary>
+    /// <summary>The exchange in the path. A path names the default exchange <c>amq.default</c>.</summary>
     public static Utf8Text NameOf(HttpContext context, string parameter = "exchange")
     {
         string name = context.RouteText(parameter);
@@ -23,7 +23,7 @@ internal sealed class ExchangeRoutes(HttpService service)
     }
 
     /// <summary>Creates the exchange that an object describes, or confirms its settings.</summary>
-    /// <returns>Whether it is new.</returns>
+    /// <returns>Whether the exchange is new.</returns>
     public static async Task<bool> DeclareAsync(
         HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)
     {

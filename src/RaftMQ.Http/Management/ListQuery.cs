@@ -50,7 +50,7 @@ internal sealed class ListQuery
     public static ListQuery Read(HttpRequest request) => new(request.Query);
 
     /// <summary>Whether the client wants an item of this name.</summary>
-    /// <exception cref="ProblemException">Its pattern takes too long.</exception>
+    /// <exception cref="ProblemException">Matching the client's pattern has timed out.</exception>
     public bool Matches(string name) => _pattern?.Matches(name) ?? name.Contains(_name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Puts items into the order that the client wants.</summary>

@@ -6,7 +6,7 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal static class ManagementApi
 {
-    /// <summary>All paths begin with it.</summary>
+    /// <summary>The prefix of all paths of this API.</summary>
     public const string Prefix = "/api";
 
     /// <summary>Whether a request belongs to this API.</summary>

@@ -11,14 +11,12 @@ namespace RaftMQ.Http.Management;
 /// A JSON object of a request. RabbitMQ's clients send more fields than we know, and some write
 /// numbers, true and false as strings.
 /// </summary>
-/// <param name="json">The object; an undefined one has no fields.</param>
+/// <param name="json">The object. An undefined element has no fields.</param>
 internal readonly struct ManagementFields(JsonElement json)
 {
     private const string Example = "{}";
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    /// <param name="service">The node.</param>
-    /// <param name="context">The request.</param>
     /// <param name="isImport">Whether an administrator imports definitions, which may be as large as the state.</param>
     public static async Task<ManagementFields> ReadAsync(HttpService service, HttpContext context, bool isImport = false)
     {
@@ -35,58 +33,58 @@ internal readonly struct ManagementFields(JsonElement json)
         return fields;
     }
 
-    /// <summary>A text, or null if it is missing.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>A string; null if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public string? Text(string name) => Utf8(name) is { } text ? Encoding.UTF8.GetString(text) : null;
 
     /// <summary>As <see cref="Text"/>, in UTF-8.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public byte[]? Utf8(string name) => Find(name) is not { } value ? null
         : value.ValueKind is JsonValueKind.String ? BoundedJson.Utf8Of(value)
         : value.ValueKind is JsonValueKind.Null ? null
         : throw Refused(name, "a string");
 
-    /// <summary>A text that must be there.</summary>
-    /// <exception cref="ProblemException">It is missing, or something else.</exception>
+    /// <summary>A required string.</summary>
+    /// <exception cref="ProblemException">The field is missing, or has another type.</exception>
     public string Required(string name) => Text(name) ?? throw Missing(name);
 
-    /// <summary>The problem of a field that must be there.</summary>
+    /// <summary>The problem of a missing required field.</summary>
     public static ProblemException Missing(string name) =>
         new(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
 
-    /// <summary>Whether a field is true. A missing one is false.</summary>
+    /// <summary>Whether a field is true. A missing field is false.</summary>
     public bool Flag(string name) => Find(name) is { } value
         && (value.ValueKind == JsonValueKind.True || (value.ValueKind == JsonValueKind.String && value.ValueEquals("true"u8)));
 
-    /// <summary>True or false, or null if it is missing.</summary>
+    /// <summary>True or false; null if the field is missing.</summary>
     public bool? OptionalFlag(string name) => Find(name) is null ? null : Flag(name);
 
-    /// <summary>A whole number, or null if it is missing.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>An integer; null if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public long? Number(string name) => Find(name) is not { } value ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) ? number
         : value.ValueKind == JsonValueKind.String && long.TryParse(BoundedJson.Utf8Of(value), out long written) ? written
         : throw Refused(name, "a whole number");
 
-    /// <summary>An object as AMQP's clients would send it. A missing one is empty.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>An object as an AMQP field table; empty if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public FieldTable Table(string name)
     {
-        // An empty object is an empty list for RabbitMQ, and its own answers have one.
+        // RabbitMQ treats an empty list as an empty object, and writes empty lists in its own responses.
         bool isEmpty = Find(name) is not { } value || value.ValueKind == JsonValueKind.Null
             || (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0);
         return isEmpty ? default : ToTable(name, Find(name)!.Value);
     }
 
-    /// <summary>An object. A missing one is empty.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>An object; empty if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public ManagementFields Object(string name) => Find(name) is not { } value ? default
         : value.ValueKind == JsonValueKind.Object ? new ManagementFields(value)
         : value.ValueKind == JsonValueKind.Array && value.GetArrayLength() == 0 ? default
         : throw Refused(name, "an object");
 
-    /// <summary>An object in the format of <c>/v1</c>; null if it is missing.</summary>
-    /// <exception cref="ProblemException">It is something else, or has an unknown field.</exception>
+    /// <summary>An object in the format of <c>/v1</c>; null if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type, or the object has an unknown field.</exception>
     public T? NativeObject<T>(string name)
         where T : class =>
         Find(name) is { } value ? JsonBody.Bind<T>(value, $"\"{name}\"", Example) : null;
@@ -96,14 +94,14 @@ internal readonly struct ManagementFields(JsonElement json)
         .Where(field => field.Value.ValueKind == JsonValueKind.Array && field.Value.GetArrayLength() > 0)
         .Select(field => field.Name);
 
-    /// <summary>A list of objects. A missing one is empty.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>A list of objects; empty if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public IEnumerable<ManagementFields> List(string name) => Find(name) is not { } value ? []
         : value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().Select(item => new ManagementFields(item))
         : throw Refused(name, "a list");
 
-    /// <summary>A list of texts, or one text with commas; null if it is missing.</summary>
-    /// <exception cref="ProblemException">It is something else.</exception>
+    /// <summary>A list of strings, or one comma-separated string; null if the field is missing.</summary>
+    /// <exception cref="ProblemException">The field has another type.</exception>
     public string[]? Words(string name) => Find(name) is not { ValueKind: JsonValueKind.Array } list
         ? Text(name)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
         : [.. list.EnumerateArray().Select(item =>

@@ -3,10 +3,10 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>Gives the errors of the management API their form.</summary>
+/// <summary>Writes the errors of the management API in RabbitMQ's format.</summary>
 internal static class ManagementFrame
 {
-    /// <summary>Answers a request.</summary>
+    /// <summary>Handles a request, and turns its refusal into an error response.</summary>
     public static async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         try
@@ -19,14 +19,12 @@ internal static class ManagementFrame
         }
     }
 
-    /// <summary>Answers a request for an unknown path.</summary>
+    /// <summary>Responds to a request for an unknown path.</summary>
     public static Task RespondNotFound(HttpContext context) =>
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
 
-    /// <summary>
-    /// RabbitMQ's clients know 400 and 404. Other statuses say when to try again.
-    /// </summary>
+    /// <summary>RabbitMQ's clients know 400 and 404. Other statuses say when to retry.</summary>
     private static void Refuse(HttpContext context, Problem problem)
     {
         int status = problem.Reason.Status;

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>Writes the answers of the management API.</summary>
+/// <summary>Writes the responses of the management API.</summary>
 internal static class ManagementResponse
 {
     private const int PieceBytes = 8 * 1024;
@@ -31,9 +31,8 @@ internal static class ManagementResponse
         return body.WrittenSpan;
     }
 
-    /// <summary>What RabbitMQ answers to a <c>PUT</c>.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="isNew">Whether it has created something.</param>
+    /// <summary>RabbitMQ's response to a <c>PUT</c>.</summary>
+    /// <param name="isNew">Whether the request has created something.</param>
     public static void Done(HttpContext context, bool isNew = false) =>
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent;
 
@@ -54,9 +53,8 @@ internal static class ManagementResponse
         }
     }
 
-    /// <summary>Sends the items that the client asks for, as fast as it reads them.</summary>
+    /// <summary>Sends the items that the client asks for, as fast as the client reads them.</summary>
     /// <param name="context">The request, with the parameters of <see cref="ListQuery"/>.</param>
-    /// <param name="items">All items.</param>
     /// <param name="nameOf">The name of an item, for the filter.</param>
     /// <param name="toJson">Makes the object of an item.</param>
     public static async Task SendAsync<T>(
@@ -86,15 +84,14 @@ internal static class ManagementResponse
         }
     }
 
-    /// <summary>Begins an answer that may be large. Dispose the writer at the end.</summary>
+    /// <summary>Begins a response that may be large. Dispose the writer at the end.</summary>
     public static Utf8JsonWriter Begin(HttpContext context)
     {
         context.Response.ContentType = MediaType.Json;
         return new Utf8JsonWriter(context.Response.BodyWriter, _readable);
     }
 
-    /// <summary>Writes objects as fast as the client reads them. Each is made when it is
-    /// needed.</summary>
+    /// <summary>Writes objects as fast as the client reads them. Each object is built only when it is needed.</summary>
     public static async Task WriteListAsync(HttpContext context, Utf8JsonWriter writer, IEnumerable<JsonObject> items)
     {
         writer.WriteStartArray();

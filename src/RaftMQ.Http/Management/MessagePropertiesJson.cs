@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Management;
 internal static class MessagePropertiesJson
 {
     /// <summary>Reads properties.</summary>
-    /// <exception cref="ProblemException">One is not what it must be.</exception>
+    /// <exception cref="ProblemException">A property has the wrong type or value.</exception>
     public static MessageProperties Read(ManagementFields fields)
     {
         FieldTable headers = fields.Table("headers");

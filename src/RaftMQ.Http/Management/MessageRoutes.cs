@@ -12,7 +12,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>Publishes a message, and gets some to look at them.</summary>
+/// <summary>Publishes a message, and gets messages for inspection.</summary>
 internal sealed class MessageRoutes(HttpService service)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -65,7 +65,8 @@ internal sealed class MessageRoutes(HttpService service)
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Text("encoding") == "base64";
-        (IReadOnlyList<ReceivedMessage> messages, long left) = await context.Session().ReceiveAndSettleAsync(name, count, outcome);
+        (IReadOnlyList<ReceivedMessage> messages, long left) =
+            await context.Session().ReceiveAndSettleAsync(name, count, outcome);
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;

@@ -16,7 +16,8 @@ internal sealed class PermissionRoutes(HttpService service)
         foreach (string path in new[] { "/permissions", "/users/{user}/permissions", "/vhosts/{vhost}/permissions" })
         {
             routes.MapRead(path, async context =>
-                await ManagementResponse.SendAsync(context, await FindAsync(context), each => (string)each["user"]!, each => each))
+                await ManagementResponse.SendAsync(
+                    context, await FindAsync(context), each => (string)each["user"]!, each => each))
                 .Requires(Requirement.Admin);
         }
 
@@ -27,9 +28,7 @@ internal sealed class PermissionRoutes(HttpService service)
         routes.MapDelete(OfOneUser, DeleteAsync).Requires(Requirement.Admin);
     }
 
-    /// <summary>
-    /// The permissions of the user and the virtual host in the path, if it has them.
-    /// </summary>
+    /// <summary>The permissions, filtered by the user and the virtual host if the path names them.</summary>
     private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
         HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Id)];

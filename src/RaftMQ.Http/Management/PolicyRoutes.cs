@@ -46,11 +46,9 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     }
 
     /// <summary>Creates or replaces the policy that an object describes. The response names what has no effect.</summary>
-    /// <param name="context">The request.</param>
     /// <param name="host">The id of the virtual host.</param>
-    /// <param name="name">The name of the policy.</param>
-    /// <param name="fields">Its pattern, definition, priority and <c>apply-to</c>.</param>
-    /// <param name="isImport">Whether it comes from a file, which may have the mirroring keys of RabbitMQ 3.</param>
+    /// <param name="fields">The policy's pattern, definition, priority and <c>apply-to</c>.</param>
+    /// <param name="isImport">Whether the policy comes from a file, which may have the mirroring keys of RabbitMQ 3.</param>
     public async Task SetAsync(HttpContext context, uint host, string name, ManagementFields fields, bool isImport)
     {
         string applyTo = fields.Text("apply-to") ?? "all";

@@ -11,10 +11,8 @@ internal static class QueueJson
     public const string DefaultExchange = "amq.default";
 
     /// <summary>A queue with its counts.</summary>
-    /// <param name="queue">The queue.</param>
-    /// <param name="host">Its virtual host.</param>
     /// <param name="node">The name of this node.</param>
-    /// <param name="policies">Its policy and its operator policy.</param>
+    /// <param name="policies">The queue's policy and operator policy.</param>
     public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies)
     {
         long ready = queue.Ready + queue.Isolated;
@@ -75,8 +73,7 @@ internal static class QueueJson
     };
 
     /// <summary>
-    /// What names a binding among those between the same two: its routing key, and its number if it
-    /// has arguments.
+    /// Identifies a binding among those with the same source and target: its routing key, plus its id if it has arguments.
     /// </summary>
     public static string KeyOf(BindingInfo binding)
     {

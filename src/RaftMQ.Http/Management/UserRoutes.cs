@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Management;
 /// <summary><c>/api/users</c>. RabbitMQ has tags where we have a role.</summary>
 internal sealed class UserRoutes(HttpService service)
 {
-    /// <summary>The tag of each role, in the order of their numbers.</summary>
+    /// <summary>The tag of each role, indexed by the role's enum value.</summary>
     private static readonly string[] _tags = ["management", "monitoring", "operator", "administrator"];
 
     public void Map(IEndpointRouteBuilder routes)
@@ -88,7 +88,7 @@ internal sealed class UserRoutes(HttpService service)
     /// <summary>Other tags, such as policymaker, give no role.</summary>
     private static UserRole RoleOf(string tag) => (UserRole)Math.Max(0, Array.IndexOf(_tags, tag));
 
-    /// <summary>Some clients need the field of the hash. The real one is never shown.</summary>
+    /// <summary>Some clients need the field of the password hash. The real hash is never shown.</summary>
     private static JsonObject Describe(User user)
     {
         JsonObject described = Describe(user.Name, user.Role, user.Tags);
@@ -98,7 +98,8 @@ internal sealed class UserRoutes(HttpService service)
     }
 
     /// <summary>
-    /// The tags are those that were written. If <c>/v1</c> has set another role since, its tag replaces theirs.
+    /// Shows the tags as they were written. If <c>/v1</c> has set another role since, that role's tag is shown instead of the old
+    /// role's tags.
     /// </summary>
     private static JsonObject Describe(string name, UserRole role, string? written)
     {

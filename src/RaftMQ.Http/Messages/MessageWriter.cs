@@ -23,7 +23,8 @@ internal static class MessageWriter
     private static ReadOnlySpan<byte> ListEnd => "]}"u8;
 
     /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
-    public static Task SendReceivedAsync(HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received) => SendAsync(
+    public static Task SendReceivedAsync(
+        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received) => SendAsync(
         context,
         [
             .. received.Select(message => new MessageJson(

@@ -19,7 +19,7 @@ public static class TraceHeaders
     /// <summary>The length in version 00, the only version so far.</summary>
     private const int ParentLength = 55;
 
-    /// <summary>As much as everybody should pass on (W3C Trace Context, section 3.3.1.5).</summary>
+    /// <summary>The length that every participant should propagate (W3C Trace Context, section 3.3.1.5).</summary>
     private const int MaxStateLength = 512;
 
     /// <summary>A type and a length stand between the name and the value of a header.</summary>

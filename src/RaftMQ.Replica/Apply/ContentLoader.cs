@@ -124,7 +124,8 @@ internal sealed class ContentLoader(ReplicaContext context)
         return MessageContent.Of(piece.Length < payload.Length / 2 ? piece.ToArray() : piece);
     }
 
-    private static Message MessageOf((PartialRead Partial, int Place) asked) => asked.Partial.Request.Received[asked.Place].Message;
+    private static Message MessageOf((PartialRead Partial, int Place) asked) =>
+        asked.Partial.Request.Received[asked.Place].Message;
 
     /// <summary>A request of which some messages are not in memory.</summary>
     /// <param name="Messages">Its messages, as far as they are known.</param>

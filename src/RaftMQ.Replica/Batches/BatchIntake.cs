@@ -60,7 +60,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         }
     }
 
-    /// <summary>Appends the batches that the log can take now.</summary>
+    /// <summary>Appends the batches that the log can accept now.</summary>
     public void Update()
     {
         if (context.Core.Role != Role.Leader || context.Core.CurrentTerm != _term)

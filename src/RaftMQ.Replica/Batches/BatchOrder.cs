@@ -19,7 +19,7 @@ internal sealed class BatchOrder
 
     /// <summary>Whether a batch is the next one of its run.</summary>
     /// <param name="run">The batch's run in the state of this node, or null if there is none.</param>
-    /// <param name="number">The batch's number in the run.</param>
+    /// <param name="number">The batch's sequence number in the run.</param>
     public bool IsNext(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number == LastOf(live) + 1;
 
@@ -32,6 +32,6 @@ internal sealed class BatchOrder
     /// <summary>The next batch of a run was appended to the log.</summary>
     public void OnAppended(uint run, ulong number) => _appended[run] = number;
 
-    /// <summary>A cut moves the number in the state past all batches that were in flight.</summary>
+    /// <summary>A cut advances the sequence number in the state past all batches that were in flight.</summary>
     private ulong LastOf(RunInfo run) => Math.Max(_appended.GetValueOrDefault(run.Id), run.LastBatch);
 }

@@ -140,7 +140,7 @@ internal sealed class BatchSender
             return _window.OnApplied(results, _context.NowMs);
         }
 
-        // The number of the batch is used up. The requests that were sent with it get no results, and end at their deadline.
+        // The batch's sequence number is used up. The requests that were sent with it get no results, and time out.
         _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
         _window.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
         return [];

@@ -1,7 +1,7 @@
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>A batch that this node has sent and not applied yet.</summary>
-/// <param name="Number">The batch's number in the run.</param>
+/// <param name="Number">The batch's sequence number in the run.</param>
 /// <param name="Payload">The log entry.</param>
 /// <param name="Parts">The batch's requests in order.</param>
 /// <param name="SentMs">When the batch was sent first, in monotonic milliseconds.</param>

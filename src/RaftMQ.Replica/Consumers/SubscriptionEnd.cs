@@ -7,8 +7,8 @@ public enum SubscriptionEnd
     QueueDeleted,
 
     /// <summary>
-    /// The cluster took this node for dead, or the node has missed entries. The messages of the consumer have returned, or return
-    /// when its session ends. The client must connect again.
+    /// The cluster has declared this node dead, or the node has missed entries. The messages of the consumer have returned, or
+    /// return when its session ends. The client must connect again.
     /// </summary>
     Lost,
 }

@@ -16,7 +16,7 @@ public static class DamagedFolder
     /// <summary>With fewer members, the others have no majority without this node. Only a majority can add it again.</summary>
     public const int MinMembers = 3;
 
-    /// <summary>A new log needs this many segments before it takes the first entry.</summary>
+    /// <summary>A new log needs this many segments before it accepts the first entry.</summary>
     private const int SegmentsToBegin = 2;
 
     /// <summary>Sets a damaged folder aside, durably.</summary>

@@ -16,7 +16,7 @@ public abstract record DiskWork
 }
 
 /// <summary>
-/// Appends records to the log. Answered by <see cref="PersistedInput"/> when this write and all earlier writes are durable.
+/// Appends records to the log. The result is a <see cref="PersistedInput"/> when this write and all earlier writes are durable.
 /// </summary>
 /// <param name="Id">Increases with each write.</param>
 /// <param name="Records">The content of the write.</param>

@@ -7,8 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Exchanges <see cref="StatusReport"/> with the leader. So every node knows whether the leader takes publishes. The leader knows
-/// the clocks of the others, and where clients wait for messages.
+/// Exchanges <see cref="StatusReport"/> with the leader. So every node knows whether the leader accepts publishes. The leader
+/// knows the clocks of the others, and where clients wait for messages.
 /// </summary>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="memory">Gets the memory budgets of the others.</param>

@@ -113,7 +113,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     /// deadlines, at which it reports the use.
     /// </summary>
     private void SetDeadline(PendingOperation receive) =>
-        deadlines.Set(receive, Math.Min(receive.PollUntilMs, (context.NowMs + ReportIntervalMs(receive.PolledQueue)) ?? long.MaxValue));
+        deadlines.Set(
+            receive, Math.Min(receive.PollUntilMs, (context.NowMs + ReportIntervalMs(receive.PolledQueue)) ?? long.MaxValue));
 
     private long? ReportIntervalMs(uint queue) =>
         context.Machine.SettingsOf(queue) is { ExpiresUnusedMs: > 0 and var ms } ? Math.Max(1, ms / ReportsBeforeExpiry) : null;
