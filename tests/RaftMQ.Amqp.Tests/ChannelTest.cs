@@ -63,7 +63,7 @@ public abstract class ChannelTest : IAsyncLifetime
     protected Task WhenReadyAsync(string queue, int count) =>
         TestCluster.EventuallyAsync(() => Channel.MessageCountAsync(queue).Result == count);
 
-    /// <summary>The code and the text that close the channel. Then there is a new one.</summary>
+    /// <summary>Returns the code and the text that close the channel, and opens a new channel.</summary>
     protected async Task<string> RefusalAsync(Task method)
     {
         ShutdownEventArgs reason = (await Assert.ThrowsAnyAsync<OperationInterruptedException>(() => method)).ShutdownReason!;

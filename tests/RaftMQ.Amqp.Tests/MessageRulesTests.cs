@@ -7,7 +7,7 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>What becomes of the messages of classic and quorum queues is what RabbitMQ 4.2 does with them.</summary>
+/// <summary>Classic and quorum queues treat their messages as RabbitMQ 4.2 does.</summary>
 public sealed class MessageRulesTests : ChannelTest
 {
     private static readonly (string, object?) Quorum = ("x-queue-type", "quorum");

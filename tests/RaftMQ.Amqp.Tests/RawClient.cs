@@ -4,7 +4,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>A client that sends bytes without waiting for answers.</summary>
+/// <summary>A client that sends bytes without waiting for replies.</summary>
 internal static class RawClient
 {
     private const int LongestResponse = 64 * 1024;
@@ -37,10 +37,7 @@ internal static class RawClient
         frames.EndFrame();
     }
 
-    /// <summary>
-    /// Sends bytes, and returns the last method of the server. If it closes something, the reason
-    /// follows.
-    /// </summary>
+    /// <summary>Sends bytes, and returns the last method of the server. A close method is followed by its reason.</summary>
     public static async Task<string> SendAsync(AmqpCluster cluster, byte[] bytes)
     {
         using var client = new TcpClient();
@@ -60,7 +57,7 @@ internal static class RawClient
         }
         catch (IOException)
         {
-            // The server has closed the connection while we sent.
+            // The server has closed the connection during the send.
         }
 
         if (response.AsSpan().StartsWith("AMQP"u8))

@@ -13,7 +13,7 @@ internal static class SecuredCluster
     /// <summary>The password of all users.</summary>
     public const string Password = "correct horse";
 
-    /// <summary>Starts nodes on which passwords take no time.</summary>
+    /// <summary>Starts nodes with a fast password hash.</summary>
     public static Task<AmqpCluster> StartAsync(int nodes = 1, AccessOptions? access = null, int? maxHandshakes = null) =>
         AmqpCluster.StartAsync(
             nodes,

@@ -3,7 +3,7 @@ using RabbitMQ.Client;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>Methods whose effect depends on what the node remembers of earlier ones.</summary>
+/// <summary>Methods whose effect depends on earlier methods.</summary>
 public sealed class SequenceTests : ChannelTest
 {
     [Fact]

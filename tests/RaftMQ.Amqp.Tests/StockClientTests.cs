@@ -5,7 +5,7 @@ using RabbitMQ.Client.Exceptions;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>RabbitMQ.Client works with us unchanged.</summary>
+/// <summary>RabbitMQ.Client works with RaftMQ unchanged.</summary>
 public sealed class StockClientTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

@@ -9,7 +9,9 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Tests;
 
-/// <summary>One virtual host or user cannot starve the others. The texts of own limits are those of RabbitMQ 4.2.</summary>
+/// <summary>
+/// One virtual host or user cannot starve the others. The error texts of their limits are those of RabbitMQ 4.2.
+/// </summary>
 public sealed class TenantTests
 {
     [Fact]

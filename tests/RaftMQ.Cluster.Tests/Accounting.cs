@@ -4,19 +4,17 @@ using System.Globalization;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Runs clients that publish and pop, and verifies the result. Every acknowledged message must be
-/// popped exactly once, complete and in the order of its producer. Refused messages must never
-/// appear. Messages with an unknown outcome may appear once. Half of the producers send a key and
-/// retry until they get an answer.
+/// Runs clients that publish and pop, and verifies the result. Every acknowledged message must be popped exactly once, complete
+/// and in the order of its producer. Refused messages must never appear. Messages with an unknown outcome may appear once. Half
+/// of the producers send an idempotency key and retry until they get a response.
 /// </summary>
-/// <param name="cluster">The cluster under test.</param>
-/// <param name="topic">The topic that the clients use.</param>
-/// <param name="messageBytes">The length of each message.</param>
-/// <param name="keyedPops">Whether pops have keys, so that a pop without a response can be retried.
-/// Without keys no node may be killed.</param>
+/// <param name="keyedPops">
+/// Whether pops have keys, so that a pop without a response can be retried. Without keys no node may be killed.
+/// </param>
 /// <param name="nodes">The nodes that the clients use, or null for all.</param>
-/// <param name="requestRate">The request rate, or null for as fast as possible. With a rate, each
-/// client stays with one node while that node serves it.</param>
+/// <param name="requestRate">
+/// The request rate, or null for as fast as possible. With a rate, each client stays with one node while that node serves it.
+/// </param>
 internal sealed class Accounting(
     ServeCluster cluster, string topic, int messageBytes = 0, bool keyedPops = true, IReadOnlyList<NodeClient>? nodes = null,
     RequestRate? requestRate = null)
@@ -50,12 +48,9 @@ internal sealed class Accounting(
     /// <summary>The approximate number of waiting messages.</summary>
     public int Backlog => _acknowledged - _popped;
 
-    /// <summary>The failed requests.</summary>
     public Failures Failures { get; } = new();
 
-    /// <summary>
-    /// Stops clients from using this node, because it is not a member yet or will be removed.
-    /// </summary>
+    /// <summary>Stops clients from using a node that is not a member yet or will be removed.</summary>
     public async Task ExcludeAsync(NodeClient node)
     {
         _excluded[node] = true;
@@ -88,12 +83,7 @@ internal sealed class Accounting(
             },
             CancellationToken.None)));
 
-    /// <summary>
-    /// Pops until cancelled. Each pop has a key and is retried on any node until it returns a
-    /// message.
-    /// </summary>
-    /// <param name="consumers">The number of consumers.</param>
-    /// <param name="stop">Ends the consumers.</param>
+    /// <summary>Pops until cancelled. Each pop has a key and is retried on any node until it returns a message.</summary>
     /// <param name="backlog">The number of messages that the consumers leave in the topic.</param>
     public Task ConsumeAsync(int consumers, CancellationToken stop, int backlog = 0) =>
         Task.WhenAll(Enumerable.Range(0, consumers).Select(client => Task.Run(
@@ -115,9 +105,7 @@ internal sealed class Accounting(
             },
             CancellationToken.None)));
 
-    /// <summary>
-    /// Pops a message at this node, or at another node if this one cannot return it.
-    /// </summary>
+    /// <summary>Pops a message at this node, or at another node if this node cannot return the message.</summary>
     public async Task PopAtAsync(NodeClient node) =>
         _delivered.Add(
             await PopWithRetryAsync($"at-{_delivered.Count}", node) ?? throw new InvalidOperationException("the topic is empty"));
@@ -128,7 +116,7 @@ internal sealed class Accounting(
         _consumed.Add(_delivered);
         var popped = _consumed.SelectMany(messages => messages).ToList();
 
-        // A message that was popped in a lost answer is still stored under the key of the pop.
+        // If the response to a pop was lost, the message is still stored under the key of the pop.
         foreach (string key in _inFlight.Keys)
         {
             if (await PopWithRetryAsync(key) is { } message)
@@ -154,9 +142,8 @@ internal sealed class Accounting(
     }
 
     /// <summary>
-    /// Verifies the order. A producer sends its next message after the previous one is
-    /// acknowledged. So each consumer receives the messages of a producer in this order, and the
-    /// remaining messages come last.
+    /// Verifies the order. A producer sends its next message after the previous one is acknowledged. So each consumer receives
+    /// the messages of a producer in this order, and the remaining messages come last.
     /// </summary>
     private void RequireOrder(List<string> left)
     {
@@ -227,7 +214,7 @@ internal sealed class Accounting(
             }
             catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or IOException)
             {
-                // The publish is repeated below.
+                // The publish is retried below.
                 outcome = gone is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } ? outcome : Unknown;
             }
         }
@@ -250,7 +237,7 @@ internal sealed class Accounting(
             }
             catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or IOException)
             {
-                // The pop is repeated. The key counts as unanswered until its message arrives.
+                // The pop is retried. The key counts as in flight until its message arrives.
             }
         }
 

@@ -3,8 +3,8 @@ using System.Net;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// The disk and memory budgets of real nodes. A node that has used its budget refuses publishes,
-/// and accepts them again after messages are consumed.
+/// The disk and memory budgets of real nodes. A node that has used its budget refuses publishes, and accepts them again after
+/// messages are consumed.
 /// </summary>
 [Collection("cluster")]
 public sealed class BudgetTests
@@ -13,8 +13,8 @@ public sealed class BudgetTests
     private const int MessageBytes = 500_000;
 
     /// <summary>
-    /// After consumption the node must accept at least this many messages. It could accept more,
-    /// but a node reports free space in whole segments.
+    /// After consumption the node must accept at least this many messages. It could accept more, but a node reports free space in
+    /// whole segments.
     /// </summary>
     private const int MinReceived = 20;
 
@@ -110,8 +110,7 @@ public sealed class BudgetTests
     }
 
     /// <summary>
-    /// A follower that has used its reserve also refuses pops, without effect. Then another node is
-    /// asked.
+    /// A follower that has used up its reserve also refuses pops, without effect. The pop is then retried at another node.
     /// </summary>
     private static async Task<NodeResponse> PopAsync(ServeCluster cluster, NodeClient asked)
     {
@@ -138,7 +137,7 @@ public sealed class BudgetTests
 
     private static async Task<int> FillAsync(ServeCluster cluster, NodeClient node)
     {
-        // The leader learns the free space of a follower with the next answer of that follower.
+        // The leader learns the free space of a follower from the next response of that follower.
         await Eventually.TrueAsync(async () => (await node.PublishAsync("orders", MessageOf(0))).IsDone, cluster.Outputs);
         int received = 1;
         NodeResponse response;

@@ -7,8 +7,8 @@ using System.Reflection.PortableExecutable;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// A copy of the program whose state machine throws when it executes a purge. The bug is written into the compiled code of
-/// the copy, so the real program needs no switch for it.
+/// A copy of the program whose state machine throws when it executes a purge. The bug is written into the compiled code of the
+/// copy, so the real program needs no switch for it.
 /// </summary>
 internal sealed class BuggyProgram : IDisposable
 {
@@ -16,7 +16,9 @@ internal sealed class BuggyProgram : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-buggy-").FullName;
 
-    /// <param name="runsOutOfMemory">Whether the bug allocates too much. Otherwise it throws a null reference.</param>
+    /// <param name="runsOutOfMemory">
+    /// Whether the bug allocates too much memory. Otherwise the bug throws a null reference.
+    /// </param>
     public BuggyProgram(bool runsOutOfMemory = false)
     {
         // Not the published program: its native code would ignore the change.

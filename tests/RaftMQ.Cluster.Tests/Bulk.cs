@@ -1,9 +1,8 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Publishes large messages to a topic that drops its oldest ones. The log grows fast, so that
-/// snapshots, compaction and snapshot transfers run most of the time. These messages are not
-/// verified.
+/// Publishes large messages to a topic that drops its oldest ones. The log grows fast, so that snapshots, compaction and snapshot
+/// transfers run most of the time. These messages are not verified.
 /// </summary>
 internal sealed class Bulk(ServeCluster cluster, int keptBytes)
 {

@@ -164,8 +164,8 @@ public sealed class ClassroomTests : IDisposable
         Eventually.TrueAsync(async () => await _nodes[index].ReportAsync() is not null, () => _processes[index]!.Output);
 
     /// <summary>
-    /// On a busy machine the leader may change while processes still start. The old leader then
-    /// refuses the request without effect, and the next leader is asked.
+    /// On a busy machine the leader may change while processes still start. The old leader then refuses the request without
+    /// effect, and the next leader is asked.
     /// </summary>
     private async Task<(NodeClient Leader, NodeResponse Response)> AskTheLeaderAsync(Func<NodeClient, Task<NodeResponse>> ask)
     {
@@ -181,7 +181,7 @@ public sealed class ClassroomTests : IDisposable
         return responded!.Value;
     }
 
-    /// <summary>Asks again if there was an election meanwhile, as on a busy machine.</summary>
+    /// <summary>Retries if there was an election meanwhile, as on a busy machine.</summary>
     private async Task<(NodeClient Leader, NodeResponse[] Responses)> AskAFollowerAsync(Func<NodeClient, Task<NodeResponse[]>> ask)
     {
         (NodeClient Leader, NodeResponse[] Responses) responded = default;

@@ -1,9 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Nodes take snapshots and compact their logs. A node that was stopped for a long time receives a
-/// snapshot.
-/// </summary>
+/// <summary>Nodes take snapshots and compact their logs. A node that was stopped for a long time receives a snapshot.</summary>
 [Collection("cluster")]
 public sealed class CompactionTests
 {
@@ -28,8 +25,7 @@ public sealed class CompactionTests
             (await leader.PopAsync("orders")).Message.ShouldBe(MessageOf(i));
         }
 
-        // The log is kept, and no other snapshot is taken, until the node has been stopped for a
-        // while.
+        // The log is kept, and no other snapshot is taken, until the node has been stopped for a while.
         string[] before = SnapshotsOf(cluster, leader.Id);
         await Eventually.TrueAsync(() => SnapshotsOf(cluster, leader.Id).Except(before).Any(), cluster.Outputs);
         cluster.Start(away.Id);
@@ -88,8 +84,7 @@ public sealed class CompactionTests
             await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => node.PopAsync("orders")));
         }
 
-        // The test writes 160 MB, which fill nine segments of 17 MiB. A node needs four segments to
-        // run.
+        // The test writes 160 MB, which fill nine segments of 17 MiB. A node needs four segments to run.
         await Eventually.TrueAsync(
             () => LogBytesOf(cluster, 1) <= 6 * 17 * 1024 * 1024, () => $"{LogBytesOf(cluster, 1)} bytes of log");
         cluster.Kill(1);

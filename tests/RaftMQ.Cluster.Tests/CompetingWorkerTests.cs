@@ -5,9 +5,8 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Workers that receive over <c>/v1/queues</c>, on real processes. They and the nodes die at any
-/// moment. Every message is accepted once in the end. A message comes again only because its
-/// visibility timeout has ended, and then says so.
+/// Workers receive over <c>/v1/queues</c> from real processes. Workers and nodes die at any moment. In the end every message is
+/// accepted once. A message is redelivered only after its visibility timeout, and is then marked as redelivered.
 /// </summary>
 [Collection("cluster")]
 public sealed class CompetingWorkerTests
@@ -45,7 +44,7 @@ public sealed class CompetingWorkerTests
         await Eventually.TrueAsync(
             async () => (await others[0].ReportAsync())?.UsedOf("budgets.maxRequests") == 1, cluster.Outputs);
 
-        // Reads are served in order. After this one, the receive knows that the queue is empty.
+        // Reads are served in order. After this read, the receive knows that the queue is empty.
         await others[0].TopicsAsync();
         cluster.Kill(leader.Id);
         await cluster.LeaderAsync();
@@ -86,7 +85,7 @@ public sealed class CompetingWorkerTests
 
     private static string Name(int job) => $"job-{job:D4}";
 
-    /// <summary>Repeats each publish with its key until a node confirms it.</summary>
+    /// <summary>Retries each publish with its key until a node confirms the publish.</summary>
     private static async Task PublishAllAsync(ServeCluster cluster)
     {
         for (int job = 0; job < Jobs; job++)
@@ -99,7 +98,7 @@ public sealed class CompetingWorkerTests
         }
     }
 
-    /// <summary>A worker that forgets every tenth message, as if it had died with it.</summary>
+    /// <summary>A worker that abandons every tenth message, as if the worker had died.</summary>
     private static async Task WorkAsync(
         ServeCluster cluster, int worker, ConcurrentDictionary<(string Job, int Failures), bool> seen,
         ConcurrentDictionary<string, bool> done, CancellationToken end)
@@ -129,8 +128,8 @@ public sealed class CompetingWorkerTests
     }
 
     /// <summary>
-    /// Accepts a message. If a node dies before it answers, another one is asked: then the message
-    /// may be gone, because it was accepted.
+    /// Accepts a message. If a node dies before it responds, retries at another node. The first attempt may have removed the
+    /// message.
     /// </summary>
     private static async Task<bool> IsDoneAsync(ServeCluster cluster, int turn, string receipt)
     {
@@ -169,7 +168,7 @@ public sealed class CompetingWorkerTests
         return response.GetProperty("results").Deserialize<string[]>()!;
     }
 
-    /// <summary>A settle whose message somebody else has is answered, with its results.</summary>
+    /// <summary>Sends a request. A settle with a stale receipt is not an error here: its results are returned.</summary>
     private static async Task<JsonElement> AskAsync(
         NodeClient node, HttpMethod method, string path, object body, string? key = null)
     {

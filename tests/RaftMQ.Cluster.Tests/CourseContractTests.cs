@@ -3,9 +3,7 @@ using System.Text;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// The request table of the course, on the leader and on a follower of a real cluster.
-/// </summary>
+/// <summary>The request table of the course, on the leader and on a follower of a real cluster.</summary>
 [Collection("cluster")]
 public sealed class CourseContractTests
 {
@@ -74,14 +72,13 @@ public sealed class CourseContractTests
         Report before = (await leader.ReportAsync())!;
         BadRequestTable.All.Count().ShouldBeGreaterThanOrEqualTo(60);
 
-        // In parallel, because after some of them the server waits for the rest of the body.
+        // In parallel, because after some requests the server waits for the rest of the body.
         await Task.WhenAll(
             from node in new[] { leader, follower }
             from wrong in BadRequestTable.All
             select AskAsync(node, wrong));
 
-        // On a busy machine another leader may be elected, which appends an entry at the start of
-        // its term.
+        // On a busy machine another leader may be elected, which appends an entry at the start of its term.
         Report after = (await leader.ReportAsync())!;
         (after.LastLogIndex - before.LastLogIndex).ShouldBeLessThanOrEqualTo(after.Term - before.Term, cluster.Outputs());
     }

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Two of five nodes are killed under load, and their files are damaged or truncated. The nodes
-/// must be repaired without message loss.
+/// Two of five nodes are killed under load, and their files are damaged or truncated. The nodes must be repaired without message
+/// loss.
 /// </summary>
 [Collection("cluster")]
 public sealed class DamagedMinorityTests
@@ -15,8 +15,7 @@ public sealed class DamagedMinorityTests
     private const int FlipsAtMost = 8;
 
     /// <summary>
-    /// The distance between two changed bits in a file of message bodies. It is short enough to
-    /// damage every message.
+    /// The distance between two changed bits in a file of message bodies. It is short enough to damage every message.
     /// </summary>
     private const int BytesBetweenFlips = OrderBytes / 2;
     private const string BodyFiles = "*.bodies";
@@ -87,8 +86,7 @@ public sealed class DamagedMinorityTests
         {
             if (damages[i].Pattern == BodyFiles)
             {
-                // Damage is found when the message is read. This is the oldest message, if this
-                // node can return it.
+                // Damage is found when the message is read. This is the oldest message, if this node can return it.
                 await cluster.UntilAppliedAsync(
                     cluster[targets[i]], (await (await cluster.LeaderAsync()).ReportAsync())!.LastLogIndex);
                 await accounting.PopAtAsync(cluster[targets[i]]);
@@ -99,9 +97,8 @@ public sealed class DamagedMinorityTests
     }
 
     /// <summary>
-    /// Waits until the damage no longer matters. Either the node is a voter as a new incarnation,
-    /// or an installed snapshot has replaced the damaged bodies, or the node has ignored damaged
-    /// snapshots because its log is complete.
+    /// Waits until the damage no longer matters. Either the node is a voter as a new incarnation, or an installed snapshot has
+    /// replaced the damaged bodies, or the node has ignored damaged snapshots because its log is complete.
     /// </summary>
     private static async Task UntilHealedAsync(ServeCluster cluster, int node, string before, DamageKind damage)
     {
@@ -141,8 +138,7 @@ public sealed class DamagedMinorityTests
             file.ReadExactly(bytes);
             int written = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
 
-            // Damage in the last write cannot be distinguished from an incomplete write. So the
-            // last quarter is not changed.
+            // Damage in the last write cannot be distinguished from an incomplete write. So the last quarter is not changed.
             int within = 3 * written / 4;
             if (damage.Cuts)
             {
@@ -169,7 +165,7 @@ public sealed class DamagedMinorityTests
         [.. Directory.GetFiles(cluster.DataOf(node), pattern)
         .Where(path => !Path.GetFileName(path).StartsWith("aside", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
 
-    /// <param name="Pattern">The files to damage.</param>
+    /// <param name="Pattern">Selects the files to damage.</param>
     /// <param name="Cuts">Whether to truncate the files instead of changing bits.</param>
     /// <param name="All">Whether to damage all matching files instead of one.</param>
     private sealed record DamageKind(string Pattern, bool Cuts, bool All);

@@ -5,9 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// <c>raftmq dev</c> starts a whole cluster with one command, and leaves no process running.
-/// </summary>
+/// <summary><c>raftmq dev</c> starts a whole cluster with one command, and leaves no process running.</summary>
 [Collection("cluster")]
 public sealed class DevCommandTests : IDisposable
 {
@@ -105,8 +103,7 @@ public sealed class DevCommandTests : IDisposable
         int[] nodes = [_run.PidOf(1), _run.PidOf(2), _run.PidOf(3)];
         await _run[1].CreateAsync("orders");
 
-        // GNU timeout signals the process and then its group, so the supervisor gets two signals at
-        // once.
+        // GNU timeout signals the process and then its group, so the supervisor gets two signals at once.
         Signals.Term(dev.Process);
         Signals.Int(dev.Process);
 
@@ -160,8 +157,8 @@ public sealed class DevCommandTests : IDisposable
         Directory.Move(Path.Combine(_run.Folder, "node-2", "data"), Path.Combine(_run.Folder, "node-1", "data"));
         Directory.Move(Path.Combine(_run.Folder, "aside"), Path.Combine(_run.Folder, "node-1", "data-before"));
 
-        // Node 1 gets the folder of node 2 and refuses it. Node 2 has an empty folder and waits for
-        // its promotion. Node 3 alone cannot lead.
+        // Node 1 gets the folder of node 2 and refuses it. Node 2 has an empty folder and waits for its promotion. Node 3 alone
+        // cannot lead.
         RaftMqProcess again = _run.Start("dev", "--port", DevProcess.Text(_run.Port), "--data", _run.Folder);
         await Eventually.TrueAsync(
             () => again.Output.Contains("not restarted: this needs your attention", StringComparison.Ordinal), () =>

@@ -3,8 +3,7 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// <c>raftmq dev add</c> and <c>raftmq dev remove</c> add and remove nodes of a cluster that runs
-/// in another terminal.
+/// <c>raftmq dev add</c> and <c>raftmq dev remove</c> add and remove nodes of a cluster that runs in another terminal.
 /// </summary>
 [Collection("cluster")]
 public sealed class DevMembershipChangeTests : IDisposable
@@ -51,7 +50,7 @@ public sealed class DevMembershipChangeTests : IDisposable
         DevProcess.HasEnded(leader).ShouldBeTrue();
         Directory.Exists(_run.FolderOf(1)).ShouldBeFalse();
 
-        // Without a number, the node with the highest number is removed.
+        // Without an argument, the node with the highest id is removed.
         (await SucceedAsync("remove")).ShouldContain("done; members: 2; node 2 leads");
         (int exitCode, string last) = await _run.RunAsync("dev", "remove", "--data", _run.Folder);
         exitCode.ShouldBe(6, last);

@@ -4,27 +4,22 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Runs <c>raftmq dev</c> and its commands on one folder. All remaining processes are stopped at
-/// the end.
-/// </summary>
+/// <summary>Runs <c>raftmq dev</c> and its commands on one folder. All remaining processes are stopped at the end.</summary>
 internal sealed class DevProcess : IDisposable
 {
     private readonly List<RaftMqProcess> _started = [];
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("raftmq-dev-").FullName;
 
-    /// <summary>
-    /// The client port of node 1. The ports of two additional nodes are free as well.
-    /// </summary>
+    /// <summary>The client port of node 1. The ports of two additional nodes are free as well.</summary>
     public int Port { get; } = FreePorts.TakeInARow(5);
 
     /// <summary>A node, as its clients see it.</summary>
     public NodeClient this[int node] => new(node, Port + node - 1);
 
     /// <summary>
-    /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of
-    /// other tests do not choose the same ones.
+    /// Starts a process of the program. A new cluster gets free AMQP ports, so that clusters of other tests do not choose the
+    /// same ones.
     /// </summary>
     public RaftMqProcess Start(params string[] arguments)
     {
@@ -42,8 +37,7 @@ internal sealed class DevProcess : IDisposable
         RaftMqProcess dev = Start("dev", "--port", Text(Port), "--data", Folder);
         await Eventually.TrueAsync(() => dev.Output.Contains("Ctrl-C stops it", StringComparison.Ordinal), () => dev.Output);
 
-        // On a busy machine the table appears before the leader is elected and before all nodes are
-        // members.
+        // On a busy machine the table appears before the leader is elected and before all nodes are members.
         int[] nodes =
         [
             .. Regex.Matches(dev.Output, "(?m)^  ([0-9]+) .* http://127")

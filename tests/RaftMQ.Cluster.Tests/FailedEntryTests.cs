@@ -54,7 +54,9 @@ public sealed partial class FailedEntryTests
         (await recovered[4].PopAsync("orders")).Message.ShouldBe("before");
     }
 
-    /// <summary>A correct program writes the log, because only then are the entries after the failing one certain.</summary>
+    /// <summary>
+    /// A program without the bug writes the log, so that the entries after the failing entry are certain to exist.
+    /// </summary>
     [CiFact]
     public async Task A_recovery_skips_entries_or_stops_before_one_also_if_they_run_out_of_memory()
     {
@@ -119,7 +121,7 @@ public sealed partial class FailedEntryTests
         }
     }
 
-    /// <summary>Waits until a node has ended at an entry, and returns what it said.</summary>
+    /// <summary>Waits until a node has exited at a failed entry, and returns its report.</summary>
     private static async Task<string> ReportOfAsync(RaftMqProcess process)
     {
         (await process.ExitAsync()).ShouldBe(EntryFailed, process.Output);

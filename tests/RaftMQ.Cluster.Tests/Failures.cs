@@ -5,23 +5,23 @@ namespace RaftMQ.Cluster.Tests;
 
 /// <summary>A failed request, as its client sees it.</summary>
 /// <param name="Node">The node that received the request.</param>
-/// <param name="Reason">The reason in the answer, or the error of the connection.</param>
+/// <param name="Reason">The reason in the response, or the error of the connection.</param>
 /// <param name="IsUnknown">Whether the request may have been executed.</param>
 internal sealed record Failure(int Node, string Reason, bool IsUnknown);
 
 /// <summary>
-/// The failed requests of all clients, including those that are retried. A refused connection does
-/// not count: the client knows at once that nothing happened and uses another node.
+/// The failed requests of all clients, including those that are retried. A refused connection does not count: the client knows at
+/// once that nothing happened and uses another node.
 /// </summary>
 internal sealed class Failures
 {
     private readonly ConcurrentQueue<Failure> _all = [];
     private readonly ConcurrentDictionary<TaskCompletionSource, NodeClient> _underWay = [];
 
-    /// <summary>The failures so far, in the order of their answers.</summary>
+    /// <summary>The failures so far, in the order of their responses.</summary>
     public IReadOnlyList<Failure> All => [.. _all];
 
-    /// <summary>The number of answers with this reason.</summary>
+    /// <summary>The number of responses with this reason.</summary>
     public int For(string reason) => _all.Count(failure => failure.Reason == reason);
 
     /// <summary>Sends a request to a node and records a failure.</summary>

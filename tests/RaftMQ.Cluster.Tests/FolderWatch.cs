@@ -1,14 +1,10 @@
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Observes the disk operations of a node by the files that appear in its folder.
-/// </summary>
+/// <summary>Observes the disk operations of a node by the files that appear in its folder.</summary>
 internal static class FolderWatch
 {
     /// <summary>Runs an action as soon as a file appears whose name has this prefix.</summary>
-    /// <param name="folder">The folder.</param>
-    /// <param name="prefix">The prefix of the file name.</param>
-    /// <param name="action">The action. It runs on the thread that has found the file.</param>
+    /// <param name="action">Runs on the thread that has found the file.</param>
     /// <param name="willNotAppear">Whether the file will not appear any more.</param>
     /// <param name="failureMessage">The message if the file never appears.</param>
     /// <returns>Whether the file appeared.</returns>

@@ -133,7 +133,7 @@ public sealed class FormationTests
         await other.StopAsync(1);
         await cluster.StopAsync(1);
 
-        // Node 1 of another cluster takes the place of node 1 of this one.
+        // Node 1 of another cluster takes the place of node 1 of this cluster.
         cluster.WriteConfiguration(1, nodeId: 1, other.DataOf(1));
         RaftMqProcess stranger = cluster.Start(1);
         await Eventually.TrueAsync(

@@ -24,8 +24,8 @@ public sealed class FullDiskTests : IDisposable
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
         (await node.PublishAsync("orders", "first")).IsDone.ShouldBeTrue();
 
-        // The node uses 89 MiB: the current segment, two spare segments, and the reserve. With the
-        // filler there is no space for another segment.
+        // The node uses 89 MiB: the current segment, two spare segments, and the reserve. With the filler there is no space for
+        // another segment.
         await File.WriteAllBytesAsync(Filler, new byte[FillerBytes], TestContext.Current.CancellationToken);
         string large = new('x', 900_000);
         NodeResponse response;

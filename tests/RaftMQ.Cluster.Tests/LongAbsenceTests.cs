@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// A follower is stopped while the cluster writes more than the log keeps. It receives the state
-/// and the message bodies, while the other nodes serve requests.
+/// A follower is stopped while the cluster writes more than the log keeps. The follower receives the state and the message
+/// bodies, while the other nodes serve requests.
 /// </summary>
 [Collection("cluster")]
 public sealed class LongAbsenceTests

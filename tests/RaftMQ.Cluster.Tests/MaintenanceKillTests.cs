@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Processes are killed while they write a snapshot, compact the log, or receive a snapshot. The
-/// load keeps these operations running most of the time. The kills happen when the temporary files
-/// of an operation appear. The files that remain show what the kill interrupted.
+/// Processes are killed while they write a snapshot, compact the log, or receive a snapshot. The load keeps these operations
+/// running most of the time. The kills happen when the temporary files of an operation appear. The files that remain show what
+/// the kill interrupted.
 /// </summary>
 [Collection("cluster")]
 public sealed class MaintenanceKillTests
@@ -14,17 +14,12 @@ public sealed class MaintenanceKillTests
     private const string Compaction = "bodies.tmp";
     private const string Install = "install";
 
-    /// <summary>
-    /// The longest delay between the appearance of a file and the kill, about as long as the file
-    /// exists.
-    /// </summary>
+    /// <summary>The longest delay between the appearance of a file and the kill, about as long as the file exists.</summary>
     private const int MaxMicrosecondsInSnapshot = 3_000;
     private const int MaxMicrosecondsInCompaction = 15_000;
     private const int MaxMicrosecondsInInstall = 150_000;
 
-    /// <summary>
-    /// More than the log of a node keeps. A node that misses this much receives a snapshot.
-    /// </summary>
+    /// <summary>More than the log of a node keeps. A node that misses this much receives a snapshot.</summary>
     private const int AwayBytes = 56 * 1024 * 1024;
     private const int BulkBytes = 12 * 1024 * 1024;
     private const int OrderBytes = 2_000;
@@ -65,8 +60,8 @@ public sealed class MaintenanceKillTests
             _accounting.RunAsync(3, stop.Token), _accounting.ConsumeAsync(3, stop.Token, Backlog), _bulk.RunAsync(2, stop.Token));
         long began = Stopwatch.GetTimestamp();
 
-        // Where a kill hits is random. The test continues until each operation was interrupted, up
-        // to a limit that is verified below.
+        // Where a kill hits is random. The test continues until each operation was interrupted, up to a limit that is verified
+        // below.
         while (_kills < TestLength.Kills || (_hits.Values.Min() < TestLength.Kills / 6 && _kills < 2 * TestLength.Kills))
         {
             int target = _random.Next(1, 4);
@@ -105,8 +100,8 @@ public sealed class MaintenanceKillTests
     }
 
     /// <summary>
-    /// Stops a node until it needs a snapshot. Then kills this node or the sender during the
-    /// transfer, several times, because the transfer restarts with each start.
+    /// Stops a node until it needs a snapshot. Then kills this node or the sender during the transfer, several times, because the
+    /// transfer restarts with each start.
     /// </summary>
     private async Task KillInInstallAsync(int target)
     {

@@ -1,9 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the
-/// third one.
-/// </summary>
+/// <summary>Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the third one.</summary>
 [Collection("cluster")]
 public sealed class MajorityLostTests
 {
@@ -78,8 +75,8 @@ public sealed class MajorityLostTests
     }
 
     /// <summary>
-    /// The last folder may be damaged itself. A regular start would continue to replace it and
-    /// would delete the files that were saved before. Recovery must not do that.
+    /// The last folder may be damaged itself. A regular start would continue to replace it and would delete the files that were
+    /// saved before. Recovery must not do that.
     /// </summary>
     [Fact(Explicit = true)]
     public async Task Recovery_recognises_replaced_and_incomplete_folders_and_does_not_change_them()
@@ -97,8 +94,8 @@ public sealed class MajorityLostTests
         string[] recover =
             ["recover", data, "--data", recovered.DataOf(1), "--client", recovered[1].Address.ToString(), "--confirm", digits];
 
-        // Three states: before the files are set aside, while an older folder is still there; half
-        // of the files set aside; all files set aside.
+        // Three states: before the files are set aside, while an older folder is still there; half of the files set aside; all
+        // files set aside.
         File.WriteAllText(Path.Combine(data, "damaged"), "a byte is wrong");
         File.WriteAllText(Path.Combine(data, "aside.identity"), "older");
         await RefusesAsync(recover, data, "its node ended while it set the files aside");

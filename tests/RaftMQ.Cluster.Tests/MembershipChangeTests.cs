@@ -1,8 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Nodes join, leave, replace each other and move with <c>raftmq cluster</c> under load.
-/// </summary>
+/// <summary>Nodes join, leave, replace each other and move with <c>raftmq cluster</c> under load.</summary>
 [Collection("cluster")]
 public sealed class MembershipChangeTests
 {
@@ -101,7 +99,7 @@ public sealed class MembershipChangeTests
         cluster.Outputs().ShouldNotContain("node 4 connects to this node");
         cluster.Process(4).Output.ShouldNotContain("configured with");
 
-        // The other two nodes have a majority only with it.
+        // After this kill, the majority needs the moved node.
         cluster.Kill((await moved.MembersAsync())!.Leader == 1 ? 1 : 2);
         await Eventually.TrueAsync(async () => (await moved.PublishAsync("orders", "more")).IsDone, cluster.Outputs);
     }

@@ -3,9 +3,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// A virtual host with a policy, an exchange, a request key, and messages in every state.
-/// </summary>
+/// <summary>A virtual host with a policy, an exchange, an idempotency key, and messages in every state.</summary>
 internal static class MixedState
 {
     private const int HourMs = 3_600_000;
@@ -16,7 +14,7 @@ internal static class MixedState
         "queues/jobs/messages?state=held&", "queues/jobs/messages?state=delayed&", "queues/dead/messages?state=parked&",
     ];
 
-    /// <summary>Creates it, and returns what <see cref="DescribeAsync"/> says.</summary>
+    /// <summary>Creates the state, and returns the result of <see cref="DescribeAsync"/>.</summary>
     public static async Task<string> CreateAsync(NodeClient node)
     {
         (await node.SendAsync(HttpMethod.Put, "/v1/vhosts/mixed", null, null)).IsDone.ShouldBeTrue();
@@ -36,9 +34,7 @@ internal static class MixedState
         return await DescribeAsync(node);
     }
 
-    /// <summary>
-    /// Repeats the publish, which changes nothing if its key is known, and reads everything.
-    /// </summary>
+    /// <summary>Repeats the publish, which changes nothing if its key is known, and reads everything.</summary>
     public static async Task<string> DescribeAsync(NodeClient node)
     {
         await PublishAsync(node);

@@ -7,8 +7,8 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// A node of a future program that supports one more cluster version. It runs the same code with
-/// the same configuration in the test process.
+/// A node of a future program that supports one more cluster version. It runs the same code with the same configuration in the
+/// test process.
 /// </summary>
 internal sealed class NewerProgram : IAsyncDisposable
 {

@@ -1,24 +1,20 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Chooses the node for the next request of a client. Without a rate this is a different node each
-/// time. With a rate, a client stays with its own node while that node serves it, and then uses
-/// another one for a while. It returns later, because otherwise all clients would end up at the
-/// node with the fewest faults. It also leaves a node that is about to stop. Reconnecting to that
-/// node is not enough: the connection may be in the queue of the listener when the listener closes.
+/// Chooses the node for the next request of a client. Without a rate, each request goes to a different node. With a rate, a
+/// client stays with its own node while that node serves requests, and otherwise uses another node for a while. The client
+/// returns later, because otherwise all clients would end up at the node with the fewest faults. The client also leaves a node
+/// that is about to stop. Reconnecting to that node is not enough: the connection may be in the accept queue when the listener
+/// closes.
 /// </summary>
-/// <param name="nodes">The nodes to choose from.</param>
 /// <param name="own">The index of the client's own node.</param>
 /// <param name="requestRate">The request rate, or null for as fast as possible.</param>
 /// <param name="failures">Records failed requests.</param>
-/// <param name="mayAsk">Whether a node may be used. This must be true for at least one
-/// node.</param>
+/// <param name="mayAsk">Whether a node may be used. This must be true for at least one node.</param>
 internal sealed class NodeChoice(
     IReadOnlyList<NodeClient> nodes, int own, RequestRate? requestRate, Failures failures, Func<NodeClient, bool> mayAsk)
 {
-    /// <summary>
-    /// The number of requests at another node before the client returns to its own.
-    /// </summary>
+    /// <summary>The number of requests at another node before the client returns to its own.</summary>
     private const int Away = 50;
 
     private int _passed;

@@ -2,9 +2,7 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// A node reserves the file descriptors that it needs, however many clients connect.
-/// </summary>
+/// <summary>A node reserves the file descriptors that it needs, however many clients connect.</summary>
 [Collection("cluster")]
 public sealed class OpenFileTests
 {
@@ -59,7 +57,7 @@ public sealed class OpenFileTests
         private readonly CancellationTokenSource _stopped = new();
         private Task _coming = Task.CompletedTask;
 
-        /// <summary>Opens a new connection whenever one has ended.</summary>
+        /// <summary>Opens a new connection whenever a connection has ended.</summary>
         public void KeepComing() => _coming = Task.Run(async () =>
         {
             using var rounds = new PeriodicTimer(TimeSpan.FromMilliseconds(20));

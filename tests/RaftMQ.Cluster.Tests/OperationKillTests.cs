@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// The leader is killed again and again while clients use every kind of operation. They repeat each
-/// request until a node answers it. In the end each message is where it belongs, once.
+/// The leader is killed repeatedly while clients use every kind of operation. The clients retry each request until a node
+/// responds. In the end each message is in the right place, exactly once.
 /// </summary>
 [Collection("cluster")]
 public sealed class OperationKillTests
@@ -53,7 +53,7 @@ public sealed class OperationKillTests
         await Task.WhenAll(clients);
         while (await HandleOneAsync(setup))
         {
-            // What a client has published and nobody has received yet.
+            // Drain the messages that were published but not yet received.
         }
 
         await VerifyAsync(setup);
@@ -63,11 +63,11 @@ public sealed class OperationKillTests
     /// <summary>Uses every operation in turn.</summary>
     private async Task WorkAsync(ServeCluster cluster, int client, CancellationToken stop)
     {
-        // Each client loses the answers of other requests.
+        // The first number differs, so each client loses the responses of different requests.
         var requests = new RepeatingClient(cluster, $"client-{client}", firstNumber: client);
         for (int turn = 0; !stop.IsCancellationRequested; turn++)
         {
-            // A request without a response may be executed later. Then this queue is gone.
+            // A request without a response may be executed later. Each turn has its own queues, which are deleted by then.
             string own = $"own-{client}-{turn}";
             int number = (turn * Clients) + client;
             JsonElement published = await requests.PostAsync("exchanges/orders/messages", new { body = $"{number}" });
@@ -92,7 +92,7 @@ public sealed class OperationKillTests
         CountIn(await requests.DeleteAsync($"queues/{own}")).ShouldBe(1, "the received message was there, the purged one not");
     }
 
-    /// <summary>A message is extended, released, failed, given up and sent back.</summary>
+    /// <summary>A message is extended, released, failed, dead-lettered and redriven.</summary>
     private static async Task ReturnAndSendBackAsync(RepeatingClient requests, string own)
     {
         await requests.PutAsync($"queues/{own}");
@@ -113,7 +113,7 @@ public sealed class OperationKillTests
         CountIn(await requests.DeleteAsync($"queues/{own}")).ShouldBe(1);
     }
 
-    /// <summary>Creates a virtual host with all that it can have, and deletes each part.</summary>
+    /// <summary>Creates a virtual host with every kind of resource, and deletes each resource.</summary>
     private static async Task ChangeTopologyAsync(RepeatingClient requests, string own)
     {
         string host = $"?vhost={own}";
@@ -136,8 +136,8 @@ public sealed class OperationKillTests
     private static int CountIn(JsonElement response) => response.GetProperty("messages").GetInt32();
 
     /// <summary>
-    /// Receives an order. Its number decides whether it is accepted, becomes a dead letter, or is
-    /// replaced by another message in one transaction.
+    /// Receives an order. Its number decides whether it is accepted, becomes a dead letter, or is replaced by another message in
+    /// one transaction.
     /// </summary>
     private static async Task<bool> HandleOneAsync(RepeatingClient requests)
     {
@@ -189,7 +189,7 @@ public sealed class OperationKillTests
         work.GetProperty("moved").GetInt32().ShouldBe(all.Count(number => number % 3 == 1));
     }
 
-    /// <summary>The numbers in a queue, in ascending order. It is empty afterwards.</summary>
+    /// <summary>Drains a queue, and returns the numbers in its messages in ascending order.</summary>
     private static async Task<IEnumerable<int>> NumbersInAsync(RepeatingClient requests, string queue)
     {
         var numbers = new List<int>();
@@ -204,9 +204,8 @@ public sealed class OperationKillTests
     private sealed record Received(string Receipt, string Body);
 
     /// <summary>
-    /// Repeats each request with its key, at another node each time, until one of them says that it
-    /// was executed. Some answers count as lost, because a kill seldom hits the moment between a
-    /// commit and its answer.
+    /// Retries each request with its key, at another node each time, until a node reports that the request was executed. Some
+    /// responses are treated as lost, because a kill seldom hits the moment between a commit and its response.
     /// </summary>
     private sealed class RepeatingClient(ServeCluster cluster, string name, int firstNumber = 0)
     {
@@ -232,13 +231,13 @@ public sealed class OperationKillTests
                 }
             }
 
-            // The first attempt has settled the message, and its answer was lost.
+            // The first attempt has settled the message, and its response was lost.
             bool isSettled = path.EndsWith("/settle", StringComparison.Ordinal) && response.Reason == "stale-receipt";
             (response.IsDone || isSettled).ShouldBeTrue($"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
             return JsonElement.Parse(response.Body);
         }
 
-        /// <summary>Returns null if the request may have to be repeated.</summary>
+        /// <summary>Returns null if the request may need a retry.</summary>
         private static async Task<NodeResponse?> TryAsync(NodeClient node, HttpMethod method, string path, object? body, string key)
         {
             try

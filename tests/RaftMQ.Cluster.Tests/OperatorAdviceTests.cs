@@ -1,8 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// The advice that <c>raftmq cluster</c> and the logs give about a cluster with problems.
-/// </summary>
+/// <summary>The advice that <c>raftmq cluster</c> and the logs give about a cluster with problems.</summary>
 [Collection("cluster")]
 public sealed class OperatorAdviceTests
 {
@@ -35,8 +33,8 @@ public sealed class OperatorAdviceTests
     }
 
     /// <summary>
-    /// A joined node has only its own address in its file. Here the cluster knows a different
-    /// address for it. The other nodes learn the correct one when the node connects to them.
+    /// A joined node has only its own address in its file. Here the cluster knows a different address for the node. The other
+    /// nodes learn the correct address when the node connects to them.
     /// </summary>
     [Fact(Explicit = true)]
     public async Task A_node_at_an_unexpected_address_is_reported()

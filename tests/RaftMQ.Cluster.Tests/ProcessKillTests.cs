@@ -3,8 +3,7 @@ using System.Collections.Concurrent;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Processes are killed, suspended and restarted under load. No acknowledged message may be lost or
-/// delivered twice.
+/// Processes are killed, suspended and restarted under load. No acknowledged message may be lost or delivered twice.
 /// </summary>
 [Collection("cluster")]
 public sealed class ProcessKillTests
@@ -93,8 +92,8 @@ public sealed class ProcessKillTests
             () => "no new leader was elected\n" + cluster.Outputs());
         (await next!.CreateAsync("after")).IsDone.ShouldBeTrue();
 
-        // These requests are in the sockets when the node resumes and still believes that it leads.
-        // The other ones arrive while it learns of the new leader.
+        // These requests are in the sockets when the node resumes and still believes that it leads. The other requests arrive
+        // while the node learns of the new leader.
         Task<NodeResponse>[] waiting = [.. Enumerable.Range(0, 20).Select(_ => paused.TopicsAsync())];
         Signals.Resume(cluster.Process(paused.Id).Process);
         foreach (NodeResponse topics in await Task.WhenAll(waiting))

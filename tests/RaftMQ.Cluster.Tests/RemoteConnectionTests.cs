@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>Any node shows and changes what happens on the others.</summary>
+/// <summary>Any node can list and close the connections of the other nodes.</summary>
 [Collection("cluster")]
 public sealed class RemoteConnectionTests
 {
@@ -71,7 +71,7 @@ public sealed class RemoteConnectionTests
         connection.CloseReason!.ReplyText.ShouldContain("enough");
         await UntilAsync([asked], overview => overview.Totals is { Ready: 1, Consumers: 0 });
 
-        // A client of basic.get has no priority. It is closed by its whole id.
+        // A client of basic.get has no priority. The command closes the connection by its full id.
         await using IConnection getter = await factory.CreateConnectionAsync("getter", Cancellation);
         IChannel getting = await getter.CreateChannelAsync(cancellationToken: Cancellation);
         (await getting.BasicGetAsync("jobs", autoAck: false, Cancellation)).ShouldNotBeNull();

@@ -1,8 +1,8 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Bytes on the disk of a real node are changed. The node reports the damage and sets its folder
-/// aside, the others restore it, and no message is lost or delivered twice.
+/// Bytes on the disk of a real node are changed. The node reports the damage and sets its folder aside, the others restore it,
+/// and no message is lost or delivered twice.
 /// </summary>
 [Collection("cluster")]
 public sealed class RepairTests
@@ -10,8 +10,8 @@ public sealed class RepairTests
     private const int MessageBytes = 40_000;
 
     /// <summary>
-    /// More than a segment of 17 MiB and the part of the log in memory. So the first segment is
-    /// released and becomes a file of message bodies.
+    /// More than a segment of 17 MiB and the part of the log in memory. So the first segment is released and becomes a file of
+    /// message bodies.
     /// </summary>
     private const int Messages = 900;
 
@@ -43,8 +43,7 @@ public sealed class RepairTests
     }
 
     /// <summary>
-    /// The configuration file names only the node itself. The log contains the other members, but
-    /// it is damaged.
+    /// The configuration file names only the node itself. The log contains the other members, but the log is damaged.
     /// </summary>
     [Fact(Explicit = true)]
     public async Task A_joined_node_with_a_damaged_folder_is_restored_by_the_others()
@@ -183,8 +182,8 @@ public sealed class RepairTests
     private static bool IsAside(string path) => Path.GetFileName(path).StartsWith("aside", StringComparison.Ordinal);
 
     /// <summary>
-    /// Changes a byte in the middle of the written part of a file. The zeros between two write
-    /// units are not checked, so they are skipped.
+    /// Changes a byte in the middle of the written part of a file. The zeros between two write units are not checked, so they are
+    /// skipped.
     /// </summary>
     internal static void Damage(string path)
     {

@@ -2,10 +2,7 @@ using System.Diagnostics;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Limits the request rate of all clients together, and measures the pauses between acknowledged
-/// publishes.
-/// </summary>
+/// <summary>Limits the request rate of all clients together, and measures the pauses between acknowledged publishes.</summary>
 /// <param name="requestsPerSecond">The highest number of requests that start in a second.</param>
 internal sealed class RequestRate(int requestsPerSecond)
 {
@@ -13,8 +10,7 @@ internal sealed class RequestRate(int requestsPerSecond)
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Longer pauses count as an interruption. Over a slow link, acknowledgements arrive in
-    /// batches, which is not an interruption.
+    /// Longer pauses count as an interruption. Over a slow link, acknowledgements arrive in bursts, which is not an interruption.
     /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(500);
 
@@ -91,10 +87,7 @@ internal sealed class RequestRate(int requestsPerSecond)
         }
     }
 
-    /// <summary>
-    /// The time from this moment to the next acknowledgement, with the resolution of the shortest
-    /// pause.
-    /// </summary>
+    /// <summary>The time from this moment to the next acknowledgement, with the resolution of the shortest pause.</summary>
     public TimeSpan PauseAfter(long moment)
     {
         lock (_gate)

@@ -3,9 +3,7 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// One node after the other is stopped and restarted, as in an upgrade, and no request fails.
-/// </summary>
+/// <summary>One node after the other is stopped and restarted, as in an upgrade, and no request fails.</summary>
 [Collection("cluster")]
 public sealed class RollingRestartTests
 {
@@ -39,8 +37,7 @@ public sealed class RollingRestartTests
     }
 
     /// <summary>
-    /// The restarted node is a member at once but has to catch up. Until then, the other two nodes
-    /// are the only majority.
+    /// The restarted node is a member at once but has to catch up. Until then, the other two nodes are the only majority.
     /// </summary>
     [Fact(Explicit = true)]
     public async Task A_restarted_node_becomes_ready_when_it_has_caught_up()
@@ -85,9 +82,7 @@ public sealed class RollingRestartTests
         return last;
     }
 
-    /// <summary>
-    /// Clients that publish, pop and list topics. Each one starts with a different node.
-    /// </summary>
+    /// <summary>Clients that publish, pop and list topics. Each client starts with a different node.</summary>
     private Task LoadAsync(NodeClient[] nodes, CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, nodes.Length).SelectMany(client => new[]
     {
@@ -97,10 +92,9 @@ public sealed class RollingRestartTests
     }));
 
     /// <summary>
-    /// A client that uses one node. It switches to the next node when an answer is the last one on
-    /// its connection, or when the connection is refused. Reconnecting alone is not enough: a
-    /// connection may be in the queue of the listener when the listener closes, and then the
-    /// outcome of its request is unknown.
+    /// A client that uses one node. The client switches to the next node when a response is the last on its connection, or when
+    /// the connection is refused. Reconnecting alone is not enough: a connection may be in the accept queue when the listener
+    /// closes, and then the outcome of its request is unknown.
     /// </summary>
     private async Task AskAsync(NodeClient[] nodes, int client, Func<NodeClient, int, Task<NodeResponse>> ask, CancellationToken stop)
     {

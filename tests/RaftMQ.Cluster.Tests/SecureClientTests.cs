@@ -45,7 +45,7 @@ public sealed class SecureClientTests
             return JsonNode.Parse(response.Body)!;
         }
 
-        // Publishes a message and gets it again. Without a user, it logs in with EXTERNAL.
+        // Publishes a message and receives it. Without a user, the client logs in with EXTERNAL.
         async Task<string?> EchoAsync(int node, string? user = null, string password = "", X509Certificate2? certificate = null)
         {
             var factory = new ConnectionFactory

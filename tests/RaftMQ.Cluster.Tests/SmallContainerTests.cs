@@ -4,9 +4,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>
-/// Nodes with little memory refuse requests over their limits and continue to run.
-/// </summary>
+/// <summary>Nodes with little memory refuse requests over their limits and continue to run.</summary>
 [Collection("cluster")]
 public sealed class SmallContainerTests
 {
@@ -46,8 +44,7 @@ public sealed class SmallContainerTests
         NodeClient node = await cluster.StartAllAsync();
         (await node.CreateAsync("orders")).IsDone.ShouldBeTrue();
 
-        // JSON writes each byte as six. Only a part of it fits into the buffers of the operating
-        // system.
+        // JSON escapes each byte as six. Only a part of the response fits into the buffers of the operating system.
         string message = new('\u0001', MessageBytes);
         for (int i = 0; i < Clients; i++)
         {
@@ -61,8 +58,8 @@ public sealed class SmallContainerTests
         statuses.ShouldContain(200);
         using var client = new HttpClient { BaseAddress = new Uri($"http://{node.Address}") };
 
-        // A refused pop returns its message with a later entry. Messages that a client has not read
-        // to the end may have returned too.
+        // A refused pop returns its message with a later entry. Messages that a client has not read to the end may have returned
+        // too.
         int refused = statuses.Count(status => status == 429);
         await Eventually.TrueAsync(
             async () => JsonElement.Parse(await client.GetStringAsync("/v1/queues/orders")).GetProperty("ready").GetInt32()
@@ -86,9 +83,7 @@ public sealed class SmallContainerTests
         statuses.ShouldAllBe(status => status == 503, cluster.Outputs());
     }
 
-    /// <summary>
-    /// Keeps all clients connected until each has received the start of its answer.
-    /// </summary>
+    /// <summary>Keeps all clients connected until each has received the start of its response.</summary>
     private static async Task<int[]> AskAndReadOnlyTheStatusAsync(NodeClient node, int count, byte[] request)
     {
         TcpClient[] clients = [.. Enumerable.Range(0, count).Select(_ => new TcpClient { ReceiveBufferSize = 4_096 })];
@@ -111,8 +106,8 @@ public sealed class SmallContainerTests
     }
 
     /// <summary>
-    /// Sends a message without its last byte, and sends this byte when all other clients have done
-    /// the same. So the load on the memory does not depend on the speed of the machine.
+    /// Sends a message without its last byte, and sends this byte when all other clients have done the same. So the load on the
+    /// memory does not depend on the speed of the machine.
     /// </summary>
     private static async Task<int> PublishAsync(NodeClient node, StartBarrier together)
     {
@@ -136,7 +131,7 @@ public sealed class SmallContainerTests
             }
             catch (IOException)
             {
-                // The request was refused. The answer contains the reason.
+                // The request was refused. The response contains the reason.
             }
         }
     }

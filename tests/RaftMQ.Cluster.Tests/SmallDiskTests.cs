@@ -3,8 +3,7 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// File systems of 90 MiB become full under load: on all nodes, on the leader, or on a follower.
-/// The test mounts them from files.
+/// File systems of 90 MiB become full under load: on all nodes, on the leader, or on a follower. The test mounts them from files.
 /// </summary>
 [Collection("cluster")]
 public sealed class SmallDiskTests : IDisposable
@@ -12,14 +11,14 @@ public sealed class SmallDiskTests : IDisposable
     private const int DiskBytes = 90 * 1024 * 1024;
 
     /// <summary>
-    /// The size of a file beside the data of a node. The test deletes it at the end, because a
-    /// follower needs space for a snapshot beside its current data.
+    /// The size of a file beside the data of a node. The test deletes it at the end, because a follower needs space for a
+    /// snapshot beside its current data.
     /// </summary>
     private const int FillerBytes = 128 * 1024 * 1024;
 
     /// <summary>
-    /// The space that a file system of 90 MiB has for files. It is enough for the current segment,
-    /// one spare segment, and the reserve.
+    /// The space that a file system of 90 MiB has for files. It is enough for the current segment, one spare segment, and the
+    /// reserve.
     /// </summary>
     private const int UsableBytes = 75 * 1024 * 1024;
 
@@ -136,8 +135,8 @@ public sealed class SmallDiskTests : IDisposable
     }
 
     /// <summary>
-    /// Checks that no node was restarted and no message is lost, and that all nodes become equal
-    /// when there is space on every disk.
+    /// Checks that no node was restarted and no message is lost, and that all nodes become equal when there is space on every
+    /// disk.
     /// </summary>
     private async Task VerifyAsync(ServeCluster cluster, Accounting accounting, Task load, CancellationTokenSource stop)
     {

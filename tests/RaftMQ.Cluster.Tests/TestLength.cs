@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// The length of the tests on real disks. Each run of the test suite uses a short form.
-/// <c>scripts/long-disk-tests</c> sets these variables for a long one.
+/// The length of the tests on real disks. The default is a short form. <c>scripts/long-disk-tests</c> sets these variables for
+/// the long form.
 /// </summary>
 internal static class TestLength
 {

@@ -150,7 +150,7 @@ public sealed class TlsClusterTests
         .. folder is null ? Array.Empty<string>() : ["--cert", $"{folder}/tls.crt", "--key", $"{folder}/tls.key"],
     ]);
 
-    /// <returns>The status of the answer; 000 if there is no answer.</returns>
+    /// <returns>The status of the response; 000 if there is no response.</returns>
     private static async Task<string> CurlAsync(params string[] arguments)
     {
         string[] all = ["-s", "-m", "30", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", .. arguments];

@@ -3,8 +3,7 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>
-/// Nodes of the current program and of one with a newer version in one cluster, upgraded one after
-/// the other (docs/decisions/0014).
+/// Nodes of the current program and of a newer program in one cluster, upgraded one after the other (docs/decisions/0014).
 /// </summary>
 [Collection("cluster")]
 public sealed class UpgradeTests
@@ -12,9 +11,7 @@ public sealed class UpgradeTests
     private static readonly int Old = ClusterVersions.OfThisProgram.Newest;
     private static readonly int New = NewerProgram.Understands.Newest;
 
-    /// <summary>
-    /// A limited rate, because the newer nodes share the test process with the clients.
-    /// </summary>
+    /// <summary>A limited rate, because the newer nodes share the test process with the clients.</summary>
     private const int RequestsPerSecond = 100;
 
     [CiFact]
@@ -76,8 +73,8 @@ public sealed class UpgradeTests
     }
 
     /// <summary>
-    /// Verifies that the older program cannot return. It does not start with the upgraded folder,
-    /// and it cannot join with an empty one. The newer program can continue afterwards.
+    /// Verifies that a downgrade fails. The older program does not start with the upgraded folder, and cannot join with an empty
+    /// folder. The newer program can continue afterwards.
     /// </summary>
     private static async Task VerifyDowngradeFailsAsync(ServeCluster cluster, NewerProgram?[] newer)
     {

@@ -5,9 +5,8 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Frameworks.Tests;
 
 /// <summary>
-/// NServiceBus and Celery delay messages with 28 queues, one for each bit of the delay in seconds.
-/// The routing key has the bits. A queue holds a message for its power of two, and then gives it to
-/// the next exchange.
+/// NServiceBus and Celery delay messages with 28 queues, one for each bit of the delay in seconds. The routing key has the bits.
+/// A queue holds a message for its power of two, and then gives it to the next exchange.
 /// </summary>
 public sealed class DelayQueueTests
 {

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace RaftMQ.Frameworks.Tests;
 
-/// <summary>EasyNetQ, as its first page shows it.</summary>
+/// <summary>EasyNetQ, used as in its quick start.</summary>
 public sealed class EasyNetQTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);

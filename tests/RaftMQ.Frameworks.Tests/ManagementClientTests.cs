@@ -10,7 +10,7 @@ using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Frameworks.Tests;
 
-/// <summary>The management API through a client that has a type for each answer.</summary>
+/// <summary>The management API through a client that has a type for each response.</summary>
 public sealed class ManagementClientTests
 {
     private const string Host = "test";

@@ -21,8 +21,7 @@ internal static class Ask
     public static QueueRequest Receive(string queue, string key = "") =>
         QueueRequest.Of(new Receive(QueueName.Of(queue), 1, LeaseMs), Encoding.UTF8.GetBytes(key));
 
-    /// <summary>Takes a message and accepts it.</summary>
-    /// <returns>Its body.</returns>
+    /// <summary>Receives and accepts a message, and returns its body.</summary>
     public static async Task<byte[]> ConsumeAsync(this RaftNode node, string queue)
     {
         OperationResult received = await node.SubmitAsync(Receive(queue), CancellationToken.None);

@@ -7,9 +7,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node.Tests;
 
-/// <summary>
-/// Batches of other nodes are limited before they reach the replica. Their nodes send them again.
-/// </summary>
+/// <summary>Batches of other nodes are limited before they reach the replica. The senders retry the dropped batches.</summary>
 public sealed class BatchBurstTests
 {
     [Fact]

@@ -92,7 +92,7 @@ public sealed class BudgetTests
         });
         await cluster.StartAllAsync();
 
-        // A large request is accepted if it is the only one.
+        // A large request is accepted if no other request is pending.
         QueueRequest large = Ask.Publish("orders", new byte[1_000]);
         (await cluster[1].SubmitAsync(large, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
 

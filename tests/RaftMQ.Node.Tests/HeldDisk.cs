@@ -3,9 +3,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Node.Tests;
 
-/// <summary>
-/// A disk that can be held: then a caller that lists its files waits until it is released.
-/// </summary>
+/// <summary>A disk that can be held. A caller that lists the files then blocks until the disk is released.</summary>
 internal sealed class HeldDisk(SimulatedDisk disk) : IFileSystem
 {
     private readonly ManualResetEventSlim _released = new(initialState: true);

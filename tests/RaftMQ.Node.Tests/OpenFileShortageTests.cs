@@ -7,9 +7,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Node.Tests;
 
-/// <summary>
-/// A process that may open no more files. Its disk has neither failed nor is it damaged.
-/// </summary>
+/// <summary>A process has reached its limit on open files. That is neither a disk failure nor damage.</summary>
 public sealed class OpenFileShortageTests
 {
     [Theory]

@@ -40,7 +40,7 @@ public sealed class PeerInquiriesTests
         cluster[2].Inquiries.Responder = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
         var foreign = new Inquiry(cluster[1].Status.Server, cluster[2].Status.Server, 1, IsResponse: false, default);
 
-        // If the node began to answer these, it would have no room for the last question.
+        // If the node handled these inquiries, it would have no room for the last inquiry.
         for (int i = 0; i < 1_000; i++)
         {
             ((IPeerEvents)cluster[2]).OnMessage(ClusterId.None, foreign);

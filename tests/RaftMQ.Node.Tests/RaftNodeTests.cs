@@ -109,8 +109,7 @@ public sealed class RaftNodeTests
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(CreateOrders, Never);
 
-        // The thread that does not write the log may hit the failure, just after a message is
-        // durable.
+        // The thread that does not write the log may hit the failure, just after a message is durable.
         cluster.Disk(1).FailNextSync();
         OperationResult result;
         do

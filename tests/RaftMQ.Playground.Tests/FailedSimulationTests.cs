@@ -6,7 +6,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Playground.Tests;
 
-/// <summary>What the page shows of a failure. No seed fails, so these tests damage a run.</summary>
+/// <summary>What the page shows of a failure. No seed fails, so these tests damage a simulation.</summary>
 public sealed class FailedSimulationTests
 {
     private const long EventsBeforeDamage = 1_000;
@@ -90,7 +90,7 @@ public sealed class FailedSimulationTests
             .ShouldBe(documented);
     }
 
-    /// <summary>Damages a run in the simulator and in the playground, and compares them.</summary>
+    /// <summary>Damages a simulation in the simulator and in the playground, and compares the results.</summary>
     private static Frame Watch(Action<SimulatedCluster> damage)
     {
         var run = new SteppedSimulation(_options);

@@ -7,15 +7,15 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// The invariants Q1 to Q12 of the engine, checked after each entry. They are listed in the README
-/// of the engine. Q7 and a part of Q8 are in <see cref="RequestInvariants"/>.
+/// The invariants Q1 to Q12 of the engine, checked after each entry. They are listed in the README of the engine. Q7 and a part
+/// of Q8 are in <see cref="RequestInvariants"/>.
 /// </summary>
 internal sealed class EngineInvariants
 {
-    /// <summary>The deliveries of each message after the entry before.</summary>
+    /// <summary>The delivery count of each message after the previous entry.</summary>
     private Dictionary<(uint Queue, ulong Position), int> _deliveryCounts = [];
 
-    /// <summary>The snapshot after the entry before.</summary>
+    /// <summary>The snapshot after the previous entry.</summary>
     private byte[][]? _before;
     private EngineRecord? _recordBefore;
     private RunInfo[] _runsBefore = [];
@@ -158,7 +158,7 @@ internal sealed class EngineInvariants
 
     private static void CheckDeliveries(QueueEngine engine, EngineResults results)
     {
-        // With several requests, a later one may have changed the credit.
+        // With several requests, a later request may have changed the prefetch.
         if (results.Requests.Count == 1)
         {
             foreach (Delivery delivery in results.Deliveries)
@@ -204,8 +204,7 @@ internal sealed class EngineInvariants
             EngineRecord record = EngineRecord.Of(engine.State);
             record.ShouldBe(_recordBefore! with { LastIndex = record.LastIndex, NowMs = record.NowMs, LogHash = record.LogHash });
 
-            // The records of the engine and of the runs come first. A run counts a batch also if
-            // all its requests are refused.
+            // The records of the engine and of the runs come first. A run counts a batch also if all its requests are refused.
             int skip = 1 + (results.IsSkipped ? 0 : _runsBefore.Length);
             chunks.Length.ShouldBe(_before!.Length, "Q11: what is refused or skipped adds and removes nothing");
             chunks.Zip(_before).Skip(skip).All(pair => pair.First.SequenceEqual(pair.Second))

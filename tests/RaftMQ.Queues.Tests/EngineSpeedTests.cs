@@ -7,9 +7,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// Measures time and memory of the engine. Runs only when asked for: <c>dotnet run -c Release
-/// --project tests/RaftMQ.Queues.Tests -- --explicit only --filter-class "*EngineSpeedTests"
-/// --show-live-output on</c>
+/// Measures time and memory of the engine. Runs only when asked for: <c>dotnet run -c Release --project tests/RaftMQ.Queues.Tests
+/// -- --explicit only --filter-class "*EngineSpeedTests" --show-live-output on</c>
 /// </summary>
 [Collection("memory")]
 public sealed class EngineSpeedTests(ITestOutputHelper output)
@@ -156,8 +155,8 @@ public sealed class EngineSpeedTests(ITestOutputHelper output)
             Send([Request.Encode(new DeclareQueue(QueueName.Of($"queue {i}"), QueueSettings.Default))]);
         }
 
-        // Both cases use the same number of routes in turn, spread over 2,000 exchanges or over 2.
-        // The router keeps half as many, so each publish is looked up in the index of its exchange.
+        // Both cases use the same number of routes in turn, spread over 2,000 exchanges or over 2. The router caches half as
+        // many, so each publish is looked up in the index of its exchange.
         var publishes = new byte[Routes][];
         for (int i = 0; i < Routes; i++)
         {
@@ -194,8 +193,7 @@ public sealed class EngineSpeedTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Measures the time of the engine, without the encoding of entries. The median leaves out
-    /// pauses of the machine.
+    /// Measures the time of the engine, without the encoding of entries. The median leaves out pauses of the machine.
     /// </summary>
     private void Measure(string what, int messages, Action batch)
     {

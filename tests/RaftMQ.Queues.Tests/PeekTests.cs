@@ -2,7 +2,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests;
 
-/// <summary>Reads of messages that nobody takes.</summary>
+/// <summary>Reading messages without receiving them.</summary>
 public sealed class PeekTests
 {
     private readonly TestEngine _engine = new();

@@ -3,14 +3,12 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// The invariants that must be checked after each request. An entry with several requests may
-/// switch a setting off and on again, or redrive a message and let it fail again.
+/// The invariants that must be checked after each request. An entry with several requests may switch a setting off and on again,
+/// or redrive a message and let it fail again.
 /// </summary>
 internal sealed class RequestInvariants
 {
-    /// <summary>
-    /// Queues whose consumers got messages while several could be active.
-    /// </summary>
+    /// <summary>Queues whose consumers got messages while several could be active.</summary>
     private readonly HashSet<uint> _severalActive = [];
     private Dictionary<(uint Queue, ulong Position), int> _failures = [];
 

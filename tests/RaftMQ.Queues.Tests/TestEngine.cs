@@ -6,9 +6,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>
-/// An engine with a log of its own. A second engine applies the same entries, and is replaced by a
-/// restored snapshot of the first now and then; both must give the same results. All invariants are
-/// checked after each entry.
+/// An engine with a log of its own. A second engine applies the same entries, and is replaced by a restored snapshot of the first
+/// now and then; both must give the same results. All invariants are checked after each entry.
 /// </summary>
 internal sealed class TestEngine
 {
@@ -62,7 +61,7 @@ internal sealed class TestEngine
         Results.IsSkipped.ShouldBeFalse();
     }
 
-    /// <summary>Lets time pass, and then does all that is due.</summary>
+    /// <summary>Advances time, and executes everything that is due.</summary>
     public void Wait(long milliseconds)
     {
         Now += milliseconds;
@@ -102,7 +101,7 @@ internal sealed class TestEngine
     public static Publish Message(string queue, string body) =>
         new(MessageContent.For(QueueName.Of(queue), Encoding.UTF8.GetBytes(body)));
 
-    /// <summary>Takes messages, and returns their deliveries.</summary>
+    /// <summary>Receives messages, and returns their deliveries.</summary>
     public Delivery[] Receive(string queue, int max = 1, long leaseMs = 30_000, string key = "")
     {
         RequestResult result = Do(new Receive(QueueName.Of(queue), max, leaseMs), key);

@@ -5,9 +5,7 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// Changes a snapshot that is sent in one piece, and computes its checksums again (FORMAT.md).
-/// </summary>
+/// <summary>Changes a snapshot that is sent in one piece, and computes its checksums again (FORMAT.md).</summary>
 internal static class ChangedSnapshot
 {
     private const byte HeaderFrame = 1;
@@ -20,9 +18,8 @@ internal static class ChangedSnapshot
     /// <summary>The fields of a message body before its content: entry and offset.</summary>
     private const int BodyFieldBytes = 12;
 
-    /// <summary>Returns the message with one changed frame. It announces the new header.</summary>
+    /// <summary>Returns the message with one changed frame. The message announces the new header.</summary>
     /// <param name="whole">A real message with the whole snapshot.</param>
-    /// <param name="random">The random source.</param>
     public static InstallSnapshot Of(InstallSnapshot whole, Random random)
     {
         List<(byte Type, byte[] Payload)> frames = [];
@@ -43,9 +40,7 @@ internal static class ChangedSnapshot
         return whole with { Snapshot = last, Data = Join(frames) };
     }
 
-    /// <summary>
-    /// The contents of messages are not changed. A node checks them only by their checksums.
-    /// </summary>
+    /// <summary>The contents of messages are not changed. A node checks them only by their checksums.</summary>
     private static void Change(byte type, byte[] payload, Random random)
     {
         var changes = new FieldChanges(random);

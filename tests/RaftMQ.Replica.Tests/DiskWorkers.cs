@@ -16,8 +16,7 @@ internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int s
     public void Post(DiskWork work) => (work is LogWrite ? _logWork : _diskWork).Add(work);
 
     /// <summary>Does work until both workers have nothing to do.</summary>
-    /// <param name="work">The work.</param>
-    /// <param name="told">Receives the answers to the replica.</param>
+    /// <param name="told">Collects the responses for the replica.</param>
     public void Do(IEnumerable<DiskWork> work, List<ReplicaInput> told)
     {
         foreach (DiskWork item in work)

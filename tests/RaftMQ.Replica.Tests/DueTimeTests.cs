@@ -6,9 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// The leader lets log time pass when something is due. Log time follows the clocks of a majority.
-/// </summary>
+/// <summary>The leader lets log time pass when something is due. Log time follows the clocks of a majority.</summary>
 public sealed class DueTimeTests
 {
     private const int HourMs = 3_600_000;

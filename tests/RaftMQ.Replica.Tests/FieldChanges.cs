@@ -5,10 +5,7 @@ using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// Changes one to three fields of a message: by one, to the end of their range, or to a random
-/// value.
-/// </summary>
+/// <summary>Changes one to three fields of a message: by one, to the end of their range, or to a random value.</summary>
 internal sealed class FieldChanges(Random random)
 {
     /// <summary>Values at which a limit begins or a number overflows.</summary>
@@ -22,10 +19,7 @@ internal sealed class FieldChanges(Random random)
         _ => [],
     };
 
-    /// <summary>
-    /// Returns a message with changed fields. Sender and receiver stay, because the transport
-    /// checks them.
-    /// </summary>
+    /// <summary>Returns a message with changed fields. Sender and receiver stay, because the transport checks them.</summary>
     public object To(object message)
     {
         for (int i = random.Next(1, 4); i > 0; i--)

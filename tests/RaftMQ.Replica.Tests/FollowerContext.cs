@@ -12,9 +12,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// What one part of a replica needs, on node 1 of two. It records what the part asks for.
-/// </summary>
+/// <summary>The context for one part of a replica, on node 1 of two. Records the calls of the part.</summary>
 internal sealed class FollowerContext : IReplicaPorts
 {
     public static readonly ServerId Self = new(new NodeId(1), 1);
@@ -28,8 +26,7 @@ internal sealed class FollowerContext : IReplicaPorts
 
     /// <summary>A node whose log holds the first entry of the cluster and some commands.</summary>
     /// <param name="commands">The commands, in entries from index 2 on.</param>
-    /// <param name="isInMemory">Whether the core has the entries in memory, or only the
-    /// disk.</param>
+    /// <param name="isInMemory">Whether the core has the entries in memory, or only the disk.</param>
     public FollowerContext(byte[][]? commands = null, bool isInMemory = true)
     {
         var cluster = new ClusterId(1);

@@ -2,9 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// The clock for log entries is monotonic, and approaches the wall clock gradually.
-/// </summary>
+/// <summary>The clock for log entries is monotonic, and approaches the wall clock gradually.</summary>
 public sealed class LogClockTests
 {
     private const long Hour = 3_600_000;

@@ -5,12 +5,10 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Changes real messages before they arrive, adds changed copies, and sends old messages to other
-/// nodes. The changed message comes first, so that it is not just a repetition.
+/// Changes real messages before they arrive, adds changed copies, and sends old messages to other nodes. The changed message
+/// comes first, so that it is not just a repetition.
 /// </summary>
-/// <param name="cluster">The nodes.</param>
-/// <param name="oneIn">One of so many messages is changed. Rare kinds are changed more
-/// often.</param>
+/// <param name="oneIn">One in this many messages is changed. Rare kinds are changed more often.</param>
 internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
 {
     private readonly Random _random = cluster.Random;
@@ -49,7 +47,7 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
 
     private static Type KindOf(PeerMessage message) => (message as RaftPeerMessage)?.Message.GetType() ?? message.GetType();
 
-    /// <summary>A message of any kind, with the sender and the receiver of another one.</summary>
+    /// <summary>An earlier message of any kind, with the sender and the receiver of <paramref name="real"/>.</summary>
     private PeerMessage AnyOld(PeerMessage real)
     {
         (ServerId from, ServerId to) = (real.From, real.To);
@@ -63,7 +61,7 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
             : old with { From = from, To = to };
     }
 
-    /// <summary>Adds an entry that fits the log and has the content of any earlier one.</summary>
+    /// <summary>Adds an entry that continues the log and has the payload of any earlier entry.</summary>
     private RaftPeerMessage WithAnotherEntry(AppendEntries append)
     {
         LogEntry earlier = _entries[_random.Next(_entries.Count)];

@@ -4,9 +4,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// Replicas suffer crashes, partitions, lost messages, stalled disks and torn writes, and clients
-/// retry. Afterwards no message is missing, and replicas with the same applied index have the same
-/// state.
+/// Replicas suffer crashes, partitions, lost messages, stalled disks and torn writes, and clients retry. Afterwards no message is
+/// missing, and replicas with the same applied index have the same state.
 /// </summary>
 public sealed class RandomFaultTests
 {
@@ -88,7 +87,7 @@ public sealed class RandomFaultTests
             _open.RemoveAll(Collected);
             foreach (TestNode node in cluster.Nodes.Where(node => !node.IsRunning))
             {
-                // The clients of a killed node get no answer, so their outcomes are unknown.
+                // The clients of a killed node get no response, so their outcomes are unknown.
                 _open.RemoveAll(open => (uint)open.Request.Owner! == node.Id && Abandon(open));
             }
         }

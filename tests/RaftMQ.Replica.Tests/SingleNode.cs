@@ -13,10 +13,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// What one part of a replica needs, on the only node of a cluster. It records what the part asks
-/// for.
-/// </summary>
+/// <summary>The context for one part of a replica, on the only node of a cluster. Records the calls of the part.</summary>
 internal sealed class SingleNode : IReplicaPorts
 {
     private static readonly ServerId _self = new(new NodeId(1), 1);

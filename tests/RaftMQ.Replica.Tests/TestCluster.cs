@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>
-/// A few replicas in one thread, with simulated disks and links. Time passes in ticks of ten
-/// milliseconds, and only when a test asks for it.
+/// A few replicas in one thread, with simulated disks and links. Time passes in ticks of ten milliseconds, and only when a test
+/// asks for it.
 /// </summary>
 internal sealed class TestCluster
 {
@@ -18,8 +18,8 @@ internal sealed class TestCluster
     private ulong _lastId;
 
     /// <summary>
-    /// Creates the nodes. The first <paramref name="initialMembers"/> create the cluster. The
-    /// others know these members, but are unknown to them.
+    /// Creates the nodes. The first <paramref name="initialMembers"/> create the cluster. The others know these members, but are
+    /// unknown to them.
     /// </summary>
     public TestCluster(int seed, int nodes, Func<ReplicaOptions, ReplicaOptions>? configure = null, int? initialMembers = null)
     {
@@ -48,7 +48,7 @@ internal sealed class TestCluster
     /// <summary>The share of messages that are lost although their link is up.</summary>
     public double Loss { get; set; }
 
-    /// <summary>Changes messages on their way. Each may become any number of messages.</summary>
+    /// <summary>Changes messages in flight. Each message may become any number of messages.</summary>
     public Func<PeerMessage, IEnumerable<PeerMessage>>? Changes { get; set; }
 
     public IEnumerable<TestNode> Nodes => _nodes.Values;
@@ -116,9 +116,7 @@ internal sealed class TestCluster
         }
     }
 
-    /// <summary>
-    /// Runs an action until all nodes are idle, and returns the messages that were sent.
-    /// </summary>
+    /// <summary>Runs an action until all nodes are idle, and returns the messages that were sent.</summary>
     public List<PeerMessage> SentDuring(Action action)
     {
         _sent.Clear();
@@ -128,8 +126,7 @@ internal sealed class TestCluster
     }
 
     /// <summary>
-    /// Lets ticks pass. In each tick links are updated, messages arrive, disks complete their work
-    /// and replicas end their turns.
+    /// Lets ticks pass. In each tick links are updated, messages arrive, disks complete their work and replicas end their turns.
     /// </summary>
     public void Pass(int ticks = 1)
     {
@@ -146,9 +143,7 @@ internal sealed class TestCluster
         }
     }
 
-    /// <summary>
-    /// Lets so much time pass that a leader keeps no log for a follower that cannot be reached.
-    /// </summary>
+    /// <summary>Advances time until a leader no longer keeps its log for an unreachable follower.</summary>
     public void PassSnapshotPatience() => Pass(new RaftOptions { Self = default, Seed = 0 }.SnapshotPatienceTicks + 1);
 
     /// <summary>Lets ticks pass until a condition is true.</summary>
@@ -168,9 +163,7 @@ internal sealed class TestCluster
             "\n", Nodes.Select(node => node.Describe())));
     }
 
-    /// <summary>
-    /// Delivers messages and completes disk work until all nodes are idle. No time passes.
-    /// </summary>
+    /// <summary>Delivers messages and completes disk work until all nodes are idle. No time passes.</summary>
     public void Settle()
     {
         for (int round = 0; round < 200 && Step(); round++)
@@ -218,9 +211,7 @@ internal sealed class TestCluster
         asked!.Reason.ShouldBeNull();
     }
 
-    /// <summary>
-    /// Whether these nodes vote, nobody else is a member, and all of them know it.
-    /// </summary>
+    /// <summary>Whether these nodes vote, nobody else is a member, and all of them know it.</summary>
     public bool Votes(params uint[] nodes) => nodes.All(id => this[id].IsRunning && this[id].Replica.IsMember
         && this[id].Replica.Core is { IsMembershipCommitted: true } core
         && core.Membership!.Members.Select(member => member.Node.Value).SequenceEqual(nodes)

@@ -13,10 +13,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>
-/// One node of the test cluster. It has a log and a replica while it runs. Its disk survives
-/// restarts.
-/// </summary>
+/// <summary>One node of the test cluster. It has a log and a replica while it runs. Its disk survives restarts.</summary>
 internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions options) : IReplicaPorts
 {
     private readonly HashSet<uint> _links = [];
@@ -35,15 +32,13 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     public SimulatedDisk Disk { get; private set; } = new((ulong)id);
 
-    /// <summary>
-    /// The size limit of the folder from the next start on; null for the whole disk.
-    /// </summary>
+    /// <summary>The size limit of the folder from the next start on; null for the whole disk.</summary>
     public long? DiskBudgetBytes { get; set; }
 
-    /// <summary>The cluster versions that its program supports from the next start on.</summary>
+    /// <summary>The cluster versions that the node supports from the next start on.</summary>
     public ClusterVersions Understands { get; set; } = ClusterVersions.OfThisProgram;
 
-    /// <summary>The memory budget and the heap of its next start.</summary>
+    /// <summary>The memory budget and the heap from the next start on.</summary>
     public long MemoryBudgetBytes { get; set; } = long.MaxValue;
 
     public Heap Heap { get; set; } = Heap.Unlimited;
@@ -57,15 +52,15 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>Damage that was found at the start and does not prevent it.</summary>
     public List<string> Damage { get; } = [];
 
-    /// <summary>How far its wall clock is ahead of those of the others.</summary>
+    /// <summary>How far the wall clock of this node is ahead of the others.</summary>
     public long WallAheadMs { get; set; }
 
     public TickInput Clocks => new(cluster.NowMs, 1_700_000_000_000 + cluster.NowMs + WallAheadMs);
 
-    /// <summary>Whether its owner would close its connections now.</summary>
+    /// <summary>Whether the owner of the replica would close its client connections now.</summary>
     public bool IsCutOff => cluster.NowMs >= Replica.ServesUntilMs;
 
-    /// <summary>While paused, it gets no ticks. Its inputs wait until the pause ends.</summary>
+    /// <summary>A paused node gets no ticks. Its inputs wait until the pause ends.</summary>
     public bool IsPaused
     {
         get;
@@ -86,8 +81,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     public bool UpkeepIsHeld { get; set; }
 
     /// <summary>
-    /// The thread that writes the log reports durable entries after the other thread has reported
-    /// what followed from them.
+    /// Whether the log thread reports durable entries only after the other disk thread has reported their consequences.
     /// </summary>
     public bool ReportsLogLast { get; set; }
 
@@ -116,10 +110,8 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         _dirty = true;
     }
 
-    /// <summary>
-    /// Stops it between two steps, as kill -9 does: what was not synced may or may not be on disk.
-    /// </summary>
-    /// <param name="isNoticed">Whether the others notice it before it starts again.</param>
+    /// <summary>Kills the node between two steps, like kill -9. Data that was not synced may or may not be on disk.</summary>
+    /// <param name="isNoticed">Whether the other nodes notice the kill before the restart.</param>
     public void Kill(bool isNoticed = true)
     {
         _replica = null;
@@ -142,7 +134,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>Sets the folder aside, as a real node does after damage.</summary>
     public string? SetAside() => DamagedFolder.SetAside(Disk, new NodeId(Id), options, WalOptions, "a byte is wrong");
 
-    /// <summary>Puts another disk in, for instance one that was taken out before.</summary>
+    /// <summary>Replaces the disk, for example with a disk that was taken out before.</summary>
     public void UseDisk(SimulatedDisk disk) => Disk = disk;
 
     public void LoseLink(TestNode peer)
@@ -258,9 +250,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
         return request;
     }
 
-    /// <summary>
-    /// Lets the disk be idle for a moment, so that it checks its free space again.
-    /// </summary>
+    /// <summary>Lets the disk be idle for a moment, so that it checks its free space again.</summary>
     public void RestDisk()
     {
         var done = new List<ReplicaInput>();

@@ -29,11 +29,11 @@ public sealed partial class ProjectTests
             ["Server", "Client", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
         ["Bench"] = ["Cli", "Transport", "Node", "Replica", "Storage", "Consensus"],
 
-        // It only starts the program. With shared code, a bug in an encoder would be the same on both sides, and hide.
+        // This project only starts the program. With shared code, both sides would have the same encoder bug, and hide it.
         ["Conformance"] = ["Cli"],
     };
 
-    /// <summary>These reference the program only so that it is built. They start it as a process.</summary>
+    /// <summary>These projects reference the program only to get it built. They start the program as a process.</summary>
     private static readonly string[] StartTheProgram = ["Bench", "Conformance"];
 
     private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation", "Playground"];

@@ -8,9 +8,7 @@ internal static class Repository
 {
     public static string Root { get; } = FindRoot();
 
-    /// <summary>
-    /// Tracked and new files, as paths from the root. Ignored files are left out.
-    /// </summary>
+    /// <summary>Tracked and new files, as paths from the root. Ignored files are left out.</summary>
     public static IReadOnlyList<string> Files { get; } = ListFiles();
 
     public static IEnumerable<string> Sources(string folder) =>

@@ -38,8 +38,8 @@ public sealed class SingleSeedTests
     [Fact]
     public void Shrinking_finds_the_fewest_events_and_faults()
     {
-        // The failure needs a crash, a partition and 137 events. With fewer than 50 events another
-        // invariant is broken, which does not count.
+        // The failure needs a crash, a partition and 137 events. With fewer than 50 events another invariant is broken, which
+        // does not count.
         static SimulationResult MakeRun(SimulationOptions options) =>
             options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition) ? StubSimulations.Passing(options)
             : options.Events >= 137 ? StubSimulations.Failing(options)

@@ -3,14 +3,12 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulator.Tests;
 
-/// <summary>
-/// A stub for the simulation. The result follows from the options by a simple rule.
-/// </summary>
+/// <summary>A stub for the simulation. The result follows from the options by a simple rule.</summary>
 internal static class StubSimulations
 {
     public const int OperationsPerThousandEvents = 30;
 
-    /// <summary>A run without a failure that reaches every situation.</summary>
+    /// <summary>A simulation without a failure that reaches every situation.</summary>
     public static SimulationResult Passing(SimulationOptions options)
     {
         options.Trace?.Invoke($"seed {options.Seed} begins");
@@ -36,7 +34,7 @@ internal static class StubSimulations
         LastLines = ["the line before", "the last line"],
     };
 
-    /// <summary>Runs that fail for some seeds.</summary>
+    /// <summary>Simulations that fail for some seeds.</summary>
     public static Func<SimulationOptions, SimulationResult> FailingAt(params ulong[] seeds) =>
         options => seeds.Contains(options.Seed) ? Failing(options) : Passing(options);
 }

@@ -12,8 +12,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests;
 
 /// <summary>
-/// A log with its body files, and a model of the messages that are still needed. Snapshots are only
-/// positions, as if they were durable at once.
+/// A log with its body files, and a model of the messages that are still needed. Snapshots are only positions, as if they were
+/// durable at once.
 /// </summary>
 internal sealed class CompactedLog : IDisposable
 {
@@ -109,7 +109,7 @@ internal sealed class CompactedLog : IDisposable
         }
     }
 
-    /// <summary>Consumes all messages for which this is true.</summary>
+    /// <summary>Consumes all messages that match.</summary>
     public void Consume(Predicate<EntryPart> match) => _waiting.RemoveWhere(match);
 
     public void ConsumeAllBut(ulong index) =>
@@ -127,7 +127,7 @@ internal sealed class CompactedLog : IDisposable
     }
 
     /// <summary>
-    /// Takes a snapshot. The previous one becomes the oldest, and what it does not need is deleted.
+    /// Takes a snapshot. The previous snapshot becomes the oldest, and data that the oldest does not need is deleted.
     /// </summary>
     public void Snapshot()
     {
@@ -169,9 +169,7 @@ internal sealed class CompactedLog : IDisposable
     public SnapshotSource Source() => new(
         Disk, _newest!.Value.Metadata.Last, ListOf(NewestNeeds), (wanted, into, _) => Read(Log, _bodies, wanted, into));
 
-    /// <summary>
-    /// Returns a new background check, which includes the snapshots that are on the disk now.
-    /// </summary>
+    /// <summary>Returns a new background check, which includes the snapshots that are on the disk now.</summary>
     public Scrub NewScrub()
     {
         SnapshotStore store = SnapshotStore.Open(Disk);
@@ -194,14 +192,13 @@ internal sealed class CompactedLog : IDisposable
     }
 
     /// <summary>
-    /// Checks that all bodies that the oldest snapshot or a later state needs can be read, and all
-    /// entries after that snapshot.
+    /// Checks that all bodies that the oldest snapshot or a later state needs can be read, and all entries after that snapshot.
     /// </summary>
     public void RequireComplete() => RequireComplete(Log, _bodies, (_oldest ?? _newest)?.Metadata);
 
     /// <summary>
-    /// Writes the snapshots as files, and the identity. The log has no first entry of a cluster, so
-    /// without a snapshot the node belongs to none.
+    /// Writes the snapshots as files, and the identity. The log has no first entry of a cluster, so without a snapshot the node
+    /// belongs to none.
     /// </summary>
     public void SaveSnapshots()
     {

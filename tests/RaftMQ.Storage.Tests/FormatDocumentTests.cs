@@ -9,10 +9,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests;
 
-/// <summary>
-/// The examples in FORMAT.md match the code. RAFTMQ_REWRITE_FORMAT=1 prints the current output of
-/// the code.
-/// </summary>
+/// <summary>The examples in FORMAT.md match the code. RAFTMQ_REWRITE_FORMAT=1 prints the current output of the code.</summary>
 public sealed class FormatDocumentTests
 {
     [Fact]

@@ -2,9 +2,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Storage.Tests;
 
-/// <summary>
-/// A folder that forwards all calls to another one. Tests replace the methods that are to fail.
-/// </summary>
+/// <summary>A folder that forwards all calls to another one. Tests replace the methods that are to fail.</summary>
 internal abstract class ForwardingFileSystem(IFileSystem files) : IFileSystem
 {
     public string Description => files.Description;

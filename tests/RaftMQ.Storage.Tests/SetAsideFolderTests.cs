@@ -7,8 +7,8 @@ using RaftMQ.Storage.Inspection;
 namespace RaftMQ.Storage.Tests;
 
 /// <summary>
-/// A damaged folder is set aside completely or not at all, even after several interruptions. The
-/// folder is then empty for the node, and its old files still exist.
+/// A damaged folder is set aside completely or not at all, even after several interruptions. The folder is then empty for the
+/// node, and its old files still exist.
 /// </summary>
 public sealed class SetAsideFolderTests
 {

@@ -18,10 +18,7 @@ internal sealed class TestLog
         TailBytes = 1024 * 1024,
     };
 
-    /// <summary>
-    /// The same sizes, but with very small steps for writing, reading, copying and preparing
-    /// segments.
-    /// </summary>
+    /// <summary>The same sizes, but with very small steps for writing, reading, copying and preparing segments.</summary>
     public static readonly WalOptions SmallSteps = TinySegments with
     {
         WriteAheadBytes = 700,

@@ -62,9 +62,7 @@ public sealed class MembershipChangeTests
         await outdated.Events.UntilUp(newer.Server);
     }
 
-    /// <summary>
-    /// Addresses come from the log, where an invalid one would end the node at every start.
-    /// </summary>
+    /// <summary>Addresses come from the log, so an invalid address would crash the node at every start.</summary>
     [Fact]
     public async Task An_invalid_address_of_one_member_does_not_affect_links_to_others()
     {

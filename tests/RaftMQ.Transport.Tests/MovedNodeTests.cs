@@ -4,16 +4,13 @@ using RaftMQ.Transport.Tests.Support;
 
 namespace RaftMQ.Transport.Tests;
 
-/// <summary>
-/// The nodes of a cluster find each other after all of them have moved, because addresses are
-/// hints.
-/// </summary>
+/// <summary>The nodes of a cluster find each other after all of them have moved, because addresses are hints.</summary>
 [Collection("loopback")]
 public sealed class MovedNodeTests
 {
     /// <summary>
-    /// The addresses in the log are out of date. Only the configuration file of node 1 has all new
-    /// ones. The other files have only their own new address, and old ones or none for the rest.
+    /// The addresses in the log are out of date. Only the configuration file of node 1 has all new ones. The other files have
+    /// only their own new address, and old ones or none for the rest.
     /// </summary>
     [Theory]
     [InlineData(3, false)]

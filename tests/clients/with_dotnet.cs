@@ -1,5 +1,5 @@
-// Each client for .NET publishes and consumes at the leader, which is killed. The client must
-// recover by itself, and no confirmed message may be lost. scripts/client-tests adds the packages.
+// Each client for .NET publishes and consumes at the leader, which is killed. The client must recover by itself, and no confirmed
+// message may be lost. scripts/client-tests adds the packages.
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using EasyNetQ;
@@ -53,8 +53,8 @@ async Task<int> FindLeaderAsync()
     return node;
 }
 
-// A publish fails while its client has no connection. One of MassTransit that begins just when the
-// connection breaks can also wait for ever.
+// A publish fails while its client has no connection. With MassTransit, a publish that begins just when the connection breaks can
+// also wait for ever.
 async Task RepeatAsync(Func<int, Task> publish, int client, int number)
 {
     using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
@@ -81,7 +81,7 @@ void GiveUp()
     Environment.Exit(1);
 }
 
-// It goes on at another node, and declares its server-named queue and the binding again.
+// This client reconnects to another node, and declares its server-named queue and the binding again.
 async Task<Func<int, Task>> StartClientAsync()
 {
     List<AmqpTcpEndpoint> nodes = [AmqpTcpEndpoint.Parse(leader)];
@@ -116,7 +116,7 @@ async Task<Func<int, Task>> StartMassTransitAsync()
     return number => bus.Publish(new Order(number));
 }
 
-// It chooses among nodes at random. So it knows only the leader, and waits for its restart.
+// EasyNetQ chooses among nodes at random. So it gets only the address of the leader, and waits for its restart.
 async Task<Func<int, Task>> StartEasyNetQAsync()
 {
     IServiceCollection services = new ServiceCollection().AddLogging();

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Bench;
 
 /// <summary>
-/// Cleans up when the benchmark is interrupted: ends its processes and deletes its folders. Each
-/// step runs once, the latest first.
+/// Cleans up when the benchmark is interrupted: ends its processes and deletes its folders. Each step runs once, the latest
+/// first.
 /// </summary>
 internal static class Interruption
 {
@@ -33,8 +33,8 @@ internal static class Interruption
     }
 
     /// <summary>
-    /// Creates a resource and registers its clean-up in one step. The clean-up runs at the latest
-    /// when the benchmark ends or is interrupted.
+    /// Creates a resource and registers its clean-up in one step. The clean-up runs at the latest when the benchmark ends or is
+    /// interrupted.
     /// </summary>
     public static T Undo<T>(Func<T> make)
         where T : IDisposable

@@ -4,8 +4,7 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Playground;
 
 /// <summary>
-/// Everything that decides what the playground shows. It is the part of the URL after "#"
-/// (docs/guides/playground.md).
+/// Everything that decides what the playground shows. It is the part of the URL after "#" (docs/guides/playground.md).
 /// </summary>
 internal sealed record Address
 {

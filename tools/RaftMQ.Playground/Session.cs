@@ -5,9 +5,8 @@ using RaftMQ.Playground.Views;
 namespace RaftMQ.Playground;
 
 /// <summary>
-/// The playground of one visitor. A command sets a goal, <see cref="Work"/> runs the cluster
-/// towards it, and <see cref="Show"/> describes the result. Going back creates a new cluster and
-/// replays the seed and the actions.
+/// The playground of one visitor. A command sets a goal, <see cref="Work"/> runs the cluster towards it, and <see cref="Show"/>
+/// describes the result. Going back creates a new cluster and replays the seed and the actions.
 /// </summary>
 public sealed class Session
 {

@@ -3,7 +3,7 @@ using RabbitMQ.Client.Events;
 
 namespace RaftMQ.Amqp.Tests.Channels;
 
-/// <summary>Which consumer gets a message, and when the message returns.</summary>
+/// <summary>Which consumer gets a message, and when the message is requeued.</summary>
 public sealed class ConsumerTests : ChannelTest
 {
     [Fact]

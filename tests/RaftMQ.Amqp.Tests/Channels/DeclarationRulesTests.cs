@@ -4,7 +4,9 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Amqp.Tests.Channels;
 
-/// <summary>What a declaration may have, and when a second one is equivalent. The codes are those of RabbitMQ 4.2.5.</summary>
+/// <summary>
+/// What a declaration may contain, and when a redeclaration is equivalent. The codes are those of RabbitMQ 4.2.5.
+/// </summary>
 public sealed class DeclarationRulesTests : ChannelTest
 {
     private static readonly Dictionary<string, object?> Quorum = new() { ["x-queue-type"] = "quorum" };

@@ -163,7 +163,7 @@ public sealed class DeclarationTests : ChannelTest
 
         for (int i = 0; i < 3; i++)
         {
-            // Both headers fit, then one, then none.
+            // Both headers match, then one, then none.
             var headers = new Dictionary<string, object?> { ["p"] = i == 0 ? 1 : 0, ["q"] = i <= 1 ? 1 : 0 };
             var properties = new BasicProperties { Headers = headers };
             await Channel.BasicPublishAsync("x", "", mandatory: false, properties, default);

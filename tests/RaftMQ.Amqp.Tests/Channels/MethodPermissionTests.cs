@@ -12,7 +12,7 @@ public sealed class MethodPermissionTests
 {
     private static readonly string[] _users = ["no-name", "monitor", "operator", "configure", "write", "read", "all", "admin"];
 
-    /// <summary>Who may use a method beside "all" and "admin", and a call of it.</summary>
+    /// <summary>For each method: the user who may call it, besides "all" and "admin", and a sample call.</summary>
     private static readonly Dictionary<AmqpMethod, (string User, Func<IChannel, Task> Call)> _methods = new()
     {
         [AmqpMethod.ExchangeDeclare] = ("configure", channel => channel.ExchangeDeclareAsync("new", "direct")),
@@ -31,9 +31,7 @@ public sealed class MethodPermissionTests
         [AmqpMethod.TxCommit] = ("write", CommitAsync),
     };
 
-    /// <summary>
-    /// These concern only the client's own connection and deliveries, or come from us.
-    /// </summary>
+    /// <summary>These methods concern only the client's own connection and deliveries, or are sent by the server.</summary>
     private static readonly AmqpMethod[] _withoutName =
     [
         AmqpMethod.None, AmqpMethod.BasicQos, AmqpMethod.BasicCancel, AmqpMethod.BasicAck, AmqpMethod.BasicReject,

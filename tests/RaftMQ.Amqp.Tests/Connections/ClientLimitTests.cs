@@ -10,7 +10,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests.Connections;
 
-/// <summary>No client takes time, memory or stack without a limit.</summary>
+/// <summary>No client can use unlimited time, memory or stack.</summary>
 public sealed class ClientLimitTests
 {
     private const int FrameBytes = 131_072;

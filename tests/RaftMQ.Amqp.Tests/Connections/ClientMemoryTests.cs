@@ -3,7 +3,7 @@ using RaftMQ.Amqp.Wire;
 
 namespace RaftMQ.Amqp.Tests.Connections;
 
-/// <summary>The memory has 1,000 bytes, so a virtual host that is alone has a share of 900.</summary>
+/// <summary>The limit is 1,000 bytes, so a virtual host that is alone has a share of 900.</summary>
 public sealed class ClientMemoryTests
 {
     private const long LongAgo = 1;

@@ -172,7 +172,7 @@ public sealed class ClosingTests
     [Fact]
     public async Task A_lost_connection_counts_no_failure_for_messages_that_were_not_sent()
     {
-        // Far more than the buffers of a socket take.
+        // Far more than the buffers of a socket hold.
         const int Count = 100;
         byte[] body = new byte[300_000];
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
@@ -218,7 +218,7 @@ public sealed class ClosingTests
             await lost.SendAsync(frames.Written);
             await lost.ReadAsync(AmqpMethod.BasicConsumeOk);
 
-            // Its session cannot end before this publish has a result.
+            // The session of the lost connection cannot end before this publish has a result.
             cluster.Queues.Pause = pause.Task;
             frames.Clear();
             frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "nowhere", (byte)0);
@@ -257,7 +257,7 @@ public sealed class ClosingTests
         await worker.ReadAsync(AmqpMethod.BasicGetOk);
         cluster.Queues.Submitted.Clear();
 
-        // The second list of publishes waits until the first one has its result.
+        // The second list of publishes waits until the first list has its result.
         frames.Clear();
         foreach (int bytes in (int[])[20_000, 20_000])
         {
@@ -304,7 +304,7 @@ public sealed class ClosingTests
         };
         using (var lost = new RawConnection(cluster))
         {
-            // Its global prefetch is 1. So a1 is sent, and b1 waits on the node.
+            // The global prefetch is 1. So a1 is sent, and b1 waits on the node.
             await lost.SendAsync(frames.Written);
             await lost.ReadAsync(AmqpMethod.BasicDeliver);
             await lost.ReadAsync(AmqpMethod.BasicConsumeOk);

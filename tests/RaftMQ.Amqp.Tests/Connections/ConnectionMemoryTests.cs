@@ -37,7 +37,7 @@ public sealed class ConnectionMemoryTests
     [Fact]
     public async Task A_consumer_that_does_not_read_gives_up_its_memory_and_later_gets_every_byte()
     {
-        // Together they are more than the buffers of the operating system take.
+        // Together the messages are more than the buffers of the operating system hold.
         const int Messages = 40;
         await using AmqpCluster cluster = await StartAsync(frameBytes: 8_192);
         await using IConnection publisher = await cluster.ConnectAsync();

@@ -11,7 +11,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Tests.Connections;
 
-/// <summary>A node that is cut off sends its clients away (docs/decisions/0031).</summary>
+/// <summary>A node that is cut off disconnects its clients (docs/decisions/0031).</summary>
 public sealed class CutOffNodeTests
 {
     private static readonly Dictionary<string, object?> SingleActive = new() { ["x-single-active-consumer"] = true };
@@ -44,7 +44,7 @@ public sealed class CutOffNodeTests
         int received = 0;
         await ConsumeAsync(connection, _ => received++);
 
-        // Callbacks run in reverse order. So this one delays the closing, as a pause can.
+        // Callbacks run in reverse order. So this callback delays the closing, as a pause of the process can.
         ServingPeriod period = cluster.Queues.Status.Serving!;
         var mayClose = new TaskCompletionSource();
         await using CancellationTokenRegistration delay = period.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
@@ -181,7 +181,7 @@ public sealed class CutOffNodeTests
         }
     }
 
-    /// <summary>The default shuffles the addresses.</summary>
+    /// <summary>Keeps the order of the addresses. The default resolver shuffles them.</summary>
     private sealed class InOrder(IEnumerable<AmqpTcpEndpoint> addresses) : IEndpointResolver
     {
         public IEnumerable<AmqpTcpEndpoint> All() => addresses;

@@ -128,7 +128,7 @@ public sealed class LoginTests
         (await RefusalAsync(cluster.LogInAsync("shop"))).ShouldContain("security.maxConnectionsPerUser");
         (await RefusalAsync(second.CreateChannelAsync())).ShouldContain("security.maxChannelsPerUser");
 
-        // The second connection has ended, and its places become free.
+        // The second connection has ended, and no longer counts against the limits.
         await TestCluster.EventuallyAsync(() => Record.ExceptionAsync(async () =>
             await (await cluster.LogInAsync("shop")).CreateChannelAsync()).AsTask().Result is null);
     }
@@ -145,7 +145,7 @@ public sealed class LoginTests
 
         await using IConnection after = await cluster.LogInAsync("guest", "guest");
 
-        // Much sooner than the time limit of a handshake.
+        // Much sooner than the handshake timeout.
         Task ended = Record.ExceptionAsync(() => stranger.GetStream().CopyToAsync(Stream.Null)).AsTask();
         await ended.WaitAsync(TimeSpan.FromSeconds(5));
         await before.CreateChannelAsync();

@@ -5,9 +5,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Tests.Wire;
 
-/// <summary>
-/// The decoder of frames gets valid frames with errors in them, and random bytes.
-/// </summary>
+/// <summary>The decoder of frames gets valid frames with errors in them, and random bytes.</summary>
 public sealed class ChangedFrameTests
 {
     private const int MaxFrameBytes = 4_096;
@@ -59,7 +57,7 @@ public sealed class ChangedFrameTests
         refused.ShouldBeInRange(inputs / 10, inputs);
     }
 
-    /// <summary>Reads all that there is. Returns the number of frames.</summary>
+    /// <summary>Decodes the whole input. Returns the number of frames.</summary>
     private static int Decode(byte[] input, Random random)
     {
         int frames = 0;
@@ -79,7 +77,7 @@ public sealed class ChangedFrameTests
         return frames;
     }
 
-    /// <summary>Changes properties as the node does. Valid ones must stay valid.</summary>
+    /// <summary>Changes properties as the node does. Valid properties must stay valid.</summary>
     private static void ReadProperties(ReadOnlyMemory<byte> encoded)
     {
         bool isValid = MessageProperties.TryRead(encoded, out MessageProperties properties);

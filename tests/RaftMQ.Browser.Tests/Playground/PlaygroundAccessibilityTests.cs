@@ -1,6 +1,6 @@
 namespace RaftMQ.Browser.Tests.Playground;
 
-/// <summary>Accessibility, small screens, and calm at a high speed.</summary>
+/// <summary>Accessibility, small screens, and a calm picture at a high speed.</summary>
 public sealed class PlaygroundAccessibilityTests(Chromium chromium, PlaygroundServer server)
 {
     [BrowserTheory]

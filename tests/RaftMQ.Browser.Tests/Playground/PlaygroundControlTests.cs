@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Browser.Tests.Playground;
 
-/// <summary>Free play, addresses, and runs of the simulator.</summary>
+/// <summary>Free play, addresses, and replayed simulations.</summary>
 public sealed class PlaygroundControlTests(Chromium chromium, PlaygroundServer server)
 {
     [BrowserFact]
@@ -116,7 +116,7 @@ public sealed class PlaygroundControlTests(Chromium chromium, PlaygroundServer s
         await Expect(tab.Page.Locator("#trace")).Not.ToBeEmptyAsync();
         await tab.SaveStillAsync("failure");
 
-        // This finding names no node. FailedRuns checks which nodes a finding names.
+        // This finding names no node. FailedSimulationTests checks which nodes a finding names.
         await tab.Page.AddInitScriptAsync("""
             const parse = JSON.parse;
             JSON.parse = text => parse(text, (key, value) => key === 'failure' && value ? { ...value, nodes: [2] } : value);

@@ -5,14 +5,13 @@ using System.Diagnostics;
 namespace RaftMQ.Browser.Tests.Playground;
 
 /// <summary>
-/// Runs <c>raftmq-simulator --open</c> when the first test needs it. That builds the playground,
-/// and serves it as static files without a node.
+/// Runs <c>raftmq-simulator --open</c> on first use. That command builds the playground and serves it as static files.
 /// </summary>
 public sealed class PlaygroundServer : IDisposable
 {
     private Process? _simulator;
 
-    /// <summary>The URL that the simulator has printed, and the trace hash of its run.</summary>
+    /// <summary>The URL that the simulator has printed, and the trace hash of the simulation.</summary>
     public (string Url, string TraceHash) Run => field == default ? field = Start() : field;
 
     /// <summary>Opens an address of the playground, and waits until it is shown.</summary>

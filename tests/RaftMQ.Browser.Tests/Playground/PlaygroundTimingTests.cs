@@ -1,8 +1,8 @@
 namespace RaftMQ.Browser.Tests.Playground;
 
 /// <summary>
-/// Prints the time to load and the script time per frame. It demands no value, because they depend
-/// on the machine. docs/guides/playground.md has the command and the results.
+/// Prints the load time and the script time per frame. Nothing is asserted, because the times depend on the machine.
+/// docs/guides/playground.md has the command and the results.
 /// </summary>
 public sealed class PlaygroundTimingTests(Chromium chromium, PlaygroundServer server)
 {

@@ -1,6 +1,6 @@
 namespace RaftMQ.Browser.Tests.Support;
 
-/// <summary>The browser is found, and the checks of <see cref="Tab"/> notice defects.</summary>
+/// <summary>The browser is found, and the checks of <see cref="Tab"/> detect errors.</summary>
 public sealed class BrowserSetupTests(Chromium chromium)
 {
     [Fact]

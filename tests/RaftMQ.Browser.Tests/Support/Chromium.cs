@@ -9,15 +9,15 @@ using Xunit.v3;
 namespace RaftMQ.Browser.Tests.Support;
 
 /// <summary>
-/// The browser that all tests share. A test class gets it as a parameter of its constructor. It
-/// starts when the first test opens a tab.
+/// The browser that all tests share. A test class gets it as a parameter of its constructor. It starts when the first test opens
+/// a tab.
 /// </summary>
 public sealed class Chromium : IAsyncDisposable
 {
     private const string Variable = "RAFTMQ_CHROMIUM";
     private const int PatienceMs = 30_000;
 
-    /// <summary>The first one is Chromium without the code for windows.</summary>
+    /// <summary>The first name is the headless build of Chromium.</summary>
     private static readonly string[] Names = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 
     private IPlaywright? _playwright;
@@ -37,7 +37,7 @@ public sealed class Chromium : IAsyncDisposable
         _playwright?.Dispose();
     }
 
-    /// <summary>The program that is named, or the first one in these folders.</summary>
+    /// <summary>Returns the named program, or else the first browser in the folders.</summary>
     internal static string Find(string? named, string? folders) => named is { Length: > 0 } ? named
         : Names.SelectMany(
                 _ => (folders ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries),

@@ -1,14 +1,13 @@
 namespace RaftMQ.Browser.Tests.WebConsole;
 
-/// <summary>Looks at pages in both themes and three widths.</summary>
+/// <summary>Checks pages in both themes and three widths.</summary>
 internal static class Appearance
 {
     private static readonly (int Width, int Height)[] Screens = [(375, 740), (768, 1_024), (1_280, 720)];
 
     /// <summary>The page fits each screen. Screenshots are saved if they are wanted.</summary>
-    /// <param name="tab">The page.</param>
-    /// <param name="name">The start of the names of the screenshots.</param>
-    /// <param name="withAxe">Whether axe checks it, on a dark phone and a light desktop.</param>
+    /// <param name="name">The prefix of the names of the screenshots.</param>
+    /// <param name="withAxe">Whether axe checks the page, on a dark phone and a light desktop.</param>
     public static async Task ShouldLookRightAsync(this Tab tab, string name, bool withAxe = true)
     {
         foreach ((int width, int height) in Screens)
@@ -41,7 +40,6 @@ internal static class Appearance
     public static string[] Pages(string queue) =>
         ["queues", $"queues/{queue}", "exchanges", "connections", "cluster", "limits", "users", "overview"];
 
-    /// <summary>Looks at each page.</summary>
     public static async Task AllPagesShouldLookRightAsync(this Tab tab, string cluster, string queue, bool withAxe)
     {
         foreach (string page in Pages(queue))

@@ -76,7 +76,7 @@ public sealed class CommandLineTests(Chromium chromium, SharedCluster shared)
             await tab.Dialog().GetByRole(AriaRole.Button, new() { Name = program, Exact = true }).ClickAsync();
             string line = (await tab.Dialog().Locator(".command code").TextContentAsync())!;
 
-            // Like the dialog, the command asks before it destroys data. Here it has no terminal.
+            // Like the dialog, the command asks before it destroys data. Here the command has no terminal.
             bool asks = program == "raftmq" && await tab.Dialog().GetByLabel("to confirm").CountAsync() > 0;
             await tab.Button("Cancel").ClickAsync();
             line.ShouldStartWith(program);

@@ -5,8 +5,8 @@ using RabbitMQ.Client;
 namespace RaftMQ.Browser.Tests.WebConsole;
 
 /// <summary>
-/// Three processes of <c>raftmq serve</c>, and the configuration of two more that can join. Only
-/// node 1 has the guest, so the console of the others asks for a login.
+/// Three processes of <c>raftmq serve</c>, and the configuration of two more that can join. Only node 1 has the guest, so the
+/// console of the others asks for a login.
 /// </summary>
 public sealed class ConsoleCluster : IDisposable
 {
@@ -45,7 +45,7 @@ public sealed class ConsoleCluster : IDisposable
         return UntilReadyAsync(node);
     }));
 
-    /// <summary>Sends a request to node 1 as the guest. It must succeed.</summary>
+    /// <summary>Sends a request to node 1 as the guest. The request must succeed.</summary>
     /// <param name="request">The method and the path.</param>
     /// <param name="body">The JSON, or null.</param>
     public async Task<JsonElement> SendAsync(string request, object? body = null)
@@ -59,7 +59,7 @@ public sealed class ConsoleCluster : IDisposable
         return JsonElement.Parse(reply);
     }
 
-    /// <summary>A number in the answer to a GET.</summary>
+    /// <summary>A number in the response to a GET.</summary>
     public async Task<long> NumberAsync(string path, string field) =>
         (await SendAsync($"GET {path}")).GetProperty(field).GetInt64();
 
@@ -76,7 +76,7 @@ public sealed class ConsoleCluster : IDisposable
         await SendAsync($"POST {path}/settle", new { outcome, receipts = new[] { receipt } });
     }
 
-    /// <summary>Connects with AMQP. Other nodes than the first need a user.</summary>
+    /// <summary>Connects with AMQP. All nodes except node 1 need a user.</summary>
     public Task<IConnection> ConnectAsync(string name, int node = 1, string? user = null) => new ConnectionFactory
     {
         HostName = "127.0.0.1",

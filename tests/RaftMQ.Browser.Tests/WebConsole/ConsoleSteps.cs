@@ -4,8 +4,6 @@ namespace RaftMQ.Browser.Tests.WebConsole;
 internal static class ConsoleSteps
 {
     /// <summary>Opens the console of a node.</summary>
-    /// <param name="chromium">The browser.</param>
-    /// <param name="url">The address of the node.</param>
     /// <param name="page">What follows <c>#/</c>.</param>
     public static async Task<Tab> OpenConsoleAsync(this Chromium chromium, string url, string page = "overview")
     {
@@ -38,7 +36,7 @@ internal static class ConsoleSteps
 
     public static ILocator Banner(this Tab tab) => tab.Page.Locator(".banner");
 
-    /// <summary>The number of a line in a chart.</summary>
+    /// <summary>The value of a line in a chart.</summary>
     public static ILocator Figure(this Tab tab, string title) =>
         tab.Page.Locator(".legend > div", new() { HasText = title }).Locator("dd");
 
@@ -62,7 +60,7 @@ internal static class ConsoleSteps
         }
     }
 
-    /// <summary>Submits the dialog, and waits for the text that says that it has worked.</summary>
+    /// <summary>Submits the dialog, and waits for the success notice.</summary>
     public static async Task FinishAsync(this Tab tab, string notice)
     {
         await tab.SubmitAsync();
@@ -72,7 +70,7 @@ internal static class ConsoleSteps
 
     public static Task SubmitAsync(this Tab tab) => tab.Dialog().Locator(".primary, .danger").ClickAsync();
 
-    /// <summary>Carries out an action.</summary>
+    /// <summary>Opens, fills and submits the dialog of a button.</summary>
     public static async Task ActAsync(this Tab tab, string button, string notice, params (string Label, string Value)[] inputs)
     {
         await tab.BeginAsync(button, inputs);

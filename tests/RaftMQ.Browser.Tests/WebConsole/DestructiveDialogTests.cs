@@ -93,7 +93,7 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
         await ShouldReturnAsync(() => tab.GoAsync("queues"));
         await ShouldReturnAsync(() => tab.Page.ReloadAsync());
 
-        // The user leaves before the answer has come.
+        // The user leaves before the response has arrived.
         await tab.Page.RouteAsync("**/receive*", async route =>
         {
             await tab.GoAsync("queues");

@@ -4,8 +4,8 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Browser.Tests.WebConsole;
 
 /// <summary>
-/// The cluster of a small shop, for all tests that do not stop nodes. They leave the queues of the
-/// shop as they are. It starts when the first test needs it.
+/// The cluster of a small shop, for all tests that do not stop nodes. The tests must not change the queues of the shop. The
+/// cluster starts on first use.
 /// </summary>
 public sealed class SharedCluster : IAsyncDisposable
 {

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// On slow and lossy links that sometimes stall or break, no unnecessary election happens once the
-/// cluster has adapted its election timeout (docs/decisions/0012).
+/// On slow and lossy links that sometimes stall or break, no unnecessary election happens once the cluster has adapted its
+/// election timeout (docs/decisions/0012).
 /// </summary>
 [Collection("cluster")]
 public sealed class BadLinkTests : IDisposable
@@ -12,8 +12,8 @@ public sealed class BadLinkTests : IDisposable
     private const int Nodes = 3;
 
     /// <summary>
-    /// The number of attempts. In the short form other tests run at the same time, and a stalled
-    /// machine causes a necessary election.
+    /// The number of attempts. In the short form other tests run at the same time, and a stalled machine causes a necessary
+    /// election.
     /// </summary>
     private static readonly int MaxAttempts = ChaosSettings.IsLong ? 1 : 4;
 
@@ -74,8 +74,7 @@ public sealed class BadLinkTests : IDisposable
     }
 
     /// <summary>
-    /// Observes the cluster until the required time without an election has passed, or until the
-    /// leader or the term changes.
+    /// Observes the cluster until the required time without an election has passed, or until the leader or the term changes.
     /// </summary>
     /// <returns>How long there was no election.</returns>
     private static async Task<TimeSpan> WaitWithoutElectionAsync(ServeCluster cluster)
@@ -96,9 +95,7 @@ public sealed class BadLinkTests : IDisposable
         return now is not null && now == before ? Stopwatch.GetElapsedTime(began) : TimeSpan.Zero;
     }
 
-    /// <summary>
-    /// The newest term that any node reports, if its leader answers; otherwise null.
-    /// </summary>
+    /// <summary>The newest term that any node reports, if the leader of that term responds; otherwise null.</summary>
     private static async Task<ulong?> LedTermAsync(ServeCluster cluster)
     {
         Report[] reports =

@@ -1,49 +1,46 @@
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// The longest interruption that an episode may cause. The bounds depend on the election timeout
-/// before and after the episode, whichever is longer: a failed election may have raised it. Each
-/// bound includes one second for a busy machine. An episode that exceeds a bound is repeated once.
+/// The longest interruption that an episode may cause. The bounds depend on the election timeout before and after the episode,
+/// whichever is longer: a failed election may have raised it. Each bound includes one second for a busy machine. An episode that
+/// exceeds a bound is repeated once.
 /// </summary>
 internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
 {
     private static readonly TimeSpan BusyMachine = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A link that dropped packets stalls for about as long again, because TCP doubles its
-    /// retransmission timeout. After this time the nodes close the connection and open a new one.
+    /// A link that dropped packets stalls for about as long again, because TCP doubles its retransmission timeout. After this
+    /// time the nodes close the connection and open a new one.
     /// </summary>
     private static readonly TimeSpan MaxOfTcp = TimeSpan.FromSeconds(4);
 
-    /// <summary>The bound for overlapping faults. It only allows for a busy machine.</summary>
+    /// <summary>The bound for overlapping faults. The bound is generous, to allow for a busy machine.</summary>
     private static readonly TimeSpan MaxOfSeveral = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The first follower starts an election after at most two election timeouts, because timers
-    /// are drawn from one to two timeouts. The election takes up to one more.
+    /// The first follower starts an election after at most two election timeouts, because timers are drawn from one to two
+    /// timeouts. The election takes up to one more.
     /// </summary>
     private TimeSpan UntilLed => (3 * electionTimeout) + BusyMachine;
 
     /// <summary>
-    /// A returning node learns the leader from the next heartbeat and receives the missing entries.
-    /// If its return causes an election, that takes at most two election timeouts, because no timer
-    /// has to expire first. Two observations are needed to see it.
+    /// A returning node learns the leader from the next heartbeat and receives the missing entries. If the return causes an
+    /// election, the election takes at most two election timeouts, because no timer has to expire first. The test needs two
+    /// observations to see the recovery.
     /// </summary>
     private TimeSpan UntilWell =>
         (2 * electionTimeout) + BusyMachine
         + (episode.PlannedFaults.Any(plannedFault => plannedFault.Fault.DropsPackets) ? MaxOfTcp : TimeSpan.Zero);
 
-    /// <summary>
-    /// A node that has to recover or to become a member needs some seconds: three times the planned
-    /// duration.
-    /// </summary>
+    /// <summary>A node that has to recover or to become a member needs some seconds: three times the planned duration.</summary>
     private TimeSpan UntilOver =>
         episode.PlannedFaults[0].Duration + (3 * TimeSpan.FromSeconds(episode.PlannedFaults[0].Fault.RecoverySeconds))
         + BusyMachine;
 
     private bool IsSingle => episode.PlannedFaults.Count == 1;
 
-    /// <summary>What must not happen on any machine, as text.</summary>
+    /// <summary>Describes the violations that count on any machine, however busy.</summary>
     public IEnumerable<string> ViolationsIn(EpisodeReport report)
     {
         if (!report.IsAnotherTerm && episode.PlannedFaults.FirstOrDefault(HasToDepose) is { } plannedFault)
@@ -57,7 +54,7 @@ internal sealed class Bounds(Episode episode, TimeSpan electionTimeout)
         }
     }
 
-    /// <summary>The exceeded time limits, as text. They hold only on a machine that has time for the nodes.</summary>
+    /// <summary>Describes the exceeded time limits. The limits hold only on a machine that is not overloaded.</summary>
     public IEnumerable<string> DelaysIn(EpisodeReport report)
     {
         TimeSpan maxSilence = IsSingle ? UntilLed : MaxOfSeveral;

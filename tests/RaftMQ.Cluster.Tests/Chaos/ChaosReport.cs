@@ -4,17 +4,13 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>The effects of an episode on the cluster.</summary>
-/// <param name="Episode">The planned faults.</param>
-/// <param name="StopsTheMajority">Whether a majority was unavailable, so that nothing could be
-/// acknowledged.</param>
+/// <param name="StopsTheMajority">Whether a majority was unavailable, so that nothing could be acknowledged.</param>
 /// <param name="Seen">The observed effect of each fault, with its node.</param>
 /// <param name="From">The start, relative to the start of the load.</param>
 /// <param name="To">The end of the last fault, relative to the start of the load.</param>
 /// <param name="Silence">The longest time without an acknowledged publish.</param>
-/// <param name="Again">The time from the end of the faults to the next acknowledged
-/// publish.</param>
-/// <param name="Well">The time from the end of the faults until all nodes were stable and up to
-/// date.</param>
+/// <param name="Again">The time from the end of the faults to the next acknowledged publish.</param>
+/// <param name="Well">The time from the end of the faults until all nodes were stable and up to date.</param>
 /// <param name="ElectionTimeout">The longest election timeout of the nodes.</param>
 /// <param name="Leader">The leader before and after the episode.</param>
 /// <param name="IsAnotherTerm">Whether the term changed.</param>
@@ -58,18 +54,14 @@ internal sealed record EpisodeReport(
     }
 }
 
-/// <summary>The result of a run.</summary>
+/// <summary>The result of a chaos test.</summary>
 /// <param name="Plan">The name of the plan.</param>
-/// <param name="Seed">The seed of the random numbers.</param>
 /// <param name="Verdict">The result of the final comparison of all messages.</param>
-/// <param name="ClocksJumped">Whether clock faults were applied. They are skipped without
-/// libfaketime.</param>
+/// <param name="ClocksJumped">Whether clock faults were applied. They are skipped without libfaketime.</param>
 /// <param name="Episodes">The episodes with their effects.</param>
-/// <param name="Seconds">The duration of the run.</param>
-/// <param name="SecondsSilent">The total duration of all interruptions longer than half a
-/// second.</param>
-/// <param name="OperationsPerSecond">The rate of answered publishes and pops outside the
-/// interruptions.</param>
+/// <param name="Seconds">The duration of the test.</param>
+/// <param name="SecondsSilent">The total duration of all interruptions longer than half a second.</param>
+/// <param name="OperationsPerSecond">The rate of completed publishes and pops outside the interruptions.</param>
 /// <param name="Acknowledged">The number of acknowledged publishes.</param>
 /// <param name="Refused">The number of refused publishes.</param>
 /// <param name="Unknown">The number of publishes with an unknown outcome.</param>

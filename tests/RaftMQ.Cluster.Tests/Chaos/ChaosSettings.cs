@@ -3,8 +3,7 @@ using System.Globalization;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// The length of the chaos tests. Each run of the test suite uses a short form.
-/// <c>scripts/chaos</c> sets these variables for a long one.
+/// The length of the chaos tests. The default is a short form. <c>scripts/chaos</c> sets these variables for the long form.
 /// </summary>
 internal static class ChaosSettings
 {
@@ -22,13 +21,13 @@ internal static class ChaosSettings
     /// <summary>How long the links are bad before the cluster counts as adapted.</summary>
     public static TimeSpan Adaptation { get; } = TimeSpan.FromSeconds(IsLong ? 30 : 15);
 
-    /// <summary>How long there must then be no election.</summary>
+    /// <summary>How long there must be no election after the adaptation.</summary>
     public static TimeSpan QuietPeriod { get; } = Variable("MINUTES") is { } minutes
         ? TimeSpan.FromMinutes(double.Parse(minutes, CultureInfo.InvariantCulture)) : TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// Whether the time limits and the rate of requests must hold. CI only prints these figures, because they measure its
-    /// machine, too. There the simulator checks the time of a fail-over (<c>PartialFailures</c>).
+    /// Whether the time limits and the request rate must hold. CI only prints these figures, because they also depend on the CI
+    /// machine. In CI the simulator checks the time of a fail-over (<c>PartialFailureTests</c>).
     /// </summary>
     public static bool JudgesSpeed => IsLong;
 

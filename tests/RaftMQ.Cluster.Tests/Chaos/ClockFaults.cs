@@ -28,7 +28,7 @@ internal static class ClockFaults
         return "its answers had this date";
     }
 
-    /// <summary>Verifies the clock of a node by the date header of an answer.</summary>
+    /// <summary>Verifies the clock of a node by the Date header of a response.</summary>
     private static async Task RequireAsync(TestBed testBed, int id, TimeSpan offset)
     {
         DateTimeOffset? said = null;

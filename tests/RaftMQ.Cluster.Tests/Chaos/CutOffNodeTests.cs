@@ -4,8 +4,8 @@ using System.Net;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// The node of a single active consumer is cut off or paused until another consumer has taken over,
-/// while the client still reaches the node (docs/decisions/0031).
+/// The node of a single active consumer is cut off or paused until another consumer has taken over, while the client still
+/// reaches the node (docs/decisions/0031).
 /// </summary>
 [Collection("cluster")]
 public sealed class CutOffNodeTests
@@ -77,7 +77,7 @@ public sealed class CutOffNodeTests
         }
     }
 
-    /// <returns>Ends the pause.</returns>
+    /// <returns>An action that ends the pause.</returns>
     private static async Task<Action> PauseAsync(ServeCluster cluster, SingleActiveConsumers consumers, int node)
     {
         Process process = cluster.Process(node).Process;
@@ -87,7 +87,7 @@ public sealed class CutOffNodeTests
         return () => Signals.Resume(process);
     }
 
-    /// <returns>Ends the cut.</returns>
+    /// <returns>An action that restores the links.</returns>
     private static Action Cut(Network network, string fault, int node, int leader)
     {
         int[] others = [.. Enumerable.Range(1, Nodes).Where(id => id != node)];

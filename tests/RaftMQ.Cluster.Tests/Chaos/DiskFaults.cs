@@ -9,7 +9,7 @@ internal static class DiskFaults
     /// <summary>The longest wait until a disk is frozen.</summary>
     private static readonly TimeSpan UntilStalled = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>Blocks writes and syncs. They do not fail.</summary>
+    /// <summary>Blocks writes and syncs, without making them fail.</summary>
     public static async Task<string> StallAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
         Task stalled = testBed.DiskOf(target).StallAsync(duration);
@@ -29,8 +29,8 @@ internal static class DiskFaults
     }
 
     /// <summary>
-    /// Fills the disk with a file until the node reports a full disk, and deletes the file later.
-    /// Space that the log releases meanwhile is filled as well.
+    /// Fills the disk with a file until the node reports a full disk, and deletes the file later. Space that the log releases
+    /// meanwhile is filled as well.
     /// </summary>
     public static async Task<string> FillAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {

@@ -11,9 +11,7 @@ internal enum Target
     Everybody,
 }
 
-/// <summary>
-/// What a fault makes unavailable while it lasts. This decides which faults may overlap.
-/// </summary>
+/// <summary>What a fault makes unavailable while it lasts. This decides which faults may overlap.</summary>
 internal enum Impact
 {
     /// <summary>No node is unavailable.</summary>
@@ -25,16 +23,12 @@ internal enum Impact
     /// <summary>One node loses its data.</summary>
     DataLoss,
 
-    /// <summary>
-    /// Every node is unavailable for a moment. The fault must not overlap with one that stops a
-    /// node.
-    /// </summary>
+    /// <summary>Every node is unavailable for a moment. The fault must not overlap with a fault that stops a node.</summary>
     AllNodes,
 
     /// <summary>
-    /// The members change, and no node is unavailable. As many nodes may fail as at other times,
-    /// because each step preserves the majorities, and a new node votes only after it has caught
-    /// up.
+    /// The members change, and no node is unavailable. As many nodes may fail as at other times, because each step preserves the
+    /// majorities, and a new node votes only after it has caught up.
     /// </summary>
     MembershipChange,
 
@@ -44,35 +38,23 @@ internal enum Impact
 
 /// <summary>A temporary fault of a cluster. Durations are in seconds.</summary>
 /// <param name="Name">The name in plans and reports.</param>
-/// <param name="Impact">What the fault makes unavailable.</param>
-/// <param name="ShortestSeconds">The shortest duration.</param>
-/// <param name="LongestSeconds">The longest duration.</param>
-/// <param name="RecoverySeconds">The expected time from the end of the fault until the cluster is
-/// stable again.</param>
+/// <param name="RecoverySeconds">The expected time from the end of the fault until the cluster is stable again.</param>
 /// <param name="Targets">The nodes that the fault may affect.</param>
-/// <param name="ApplyAsync">Applies the fault to a node for a duration and ends it. Returns the
-/// observed effect.</param>
+/// <param name="ApplyAsync">Applies the fault to a node for a duration and ends it. Returns the observed effect.</param>
 internal sealed record Fault(
     string Name, Impact Impact, double ShortestSeconds, double LongestSeconds, double RecoverySeconds,
     IReadOnlyList<Target> Targets, Func<TestBed, int, TimeSpan, Random, Task<string>> ApplyAsync)
 {
-    /// <summary>
-    /// Whether the fault affects only traffic on the links, so that it needs traffic to have an
-    /// effect.
-    /// </summary>
+    /// <summary>Whether the fault affects only traffic on the links, so that it needs traffic to have an effect.</summary>
     public bool NeedsTraffic { get; init; }
 
     /// <summary>Whether the fault makes a single node unavailable.</summary>
     public bool StopsANode => Impact is Impact.Node or Impact.DataLoss;
 
-    /// <summary>
-    /// Whether a leader loses its leadership if the fault lasts longer than an election.
-    /// </summary>
+    /// <summary>Whether a leader loses its leadership if the fault lasts longer than an election.</summary>
     public bool Deposes { get; init; }
 
-    /// <summary>
-    /// Whether the fault drops packets. TCP doubles its retransmission timeout while that lasts.
-    /// </summary>
+    /// <summary>Whether the fault drops packets. TCP keeps doubling its retransmission timeout during the fault.</summary>
     public bool DropsPackets { get; init; }
 
     /// <summary>Whether the fault ends the process of its target.</summary>

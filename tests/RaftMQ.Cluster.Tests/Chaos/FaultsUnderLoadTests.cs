@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// Applies faults of networks, disks, clocks, processes and operators to a cluster while 15 clients
-/// use it. The cluster must recover within bounds, and no message may be lost or delivered twice.
-/// Each node also has an AMQP consumer of one queue, and only one of them may be active.
+/// Applies faults of networks, disks, clocks, processes and operators to a cluster while 15 clients use it. The cluster must
+/// recover within bounds, and no message may be lost or delivered twice. Each node also has an AMQP consumer of one queue, and
+/// only one of them may be active.
 /// </summary>
 [Collection("cluster")]
 public sealed class FaultsUnderLoadTests : IDisposable
@@ -141,9 +141,7 @@ public sealed class FaultsUnderLoadTests : IDisposable
         _ => leader,
     };
 
-    /// <summary>
-    /// Compares all messages with the acknowledged ones, and writes the report even if they differ.
-    /// </summary>
+    /// <summary>Compares all messages with the acknowledged messages, and writes the report even if they differ.</summary>
     private async Task VerifyAsync(TestBed testBed, TimeSpan took, TimeSpan silent, double rate)
     {
         try

@@ -2,9 +2,7 @@ using System.Collections.Immutable;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 
-/// <summary>
-/// One direction of the connection between two nodes, with its current conditions.
-/// </summary>
+/// <summary>One direction of the connection between two nodes, with its current conditions.</summary>
 internal sealed class Link(int seed)
 {
     private readonly Lock _gate = new();

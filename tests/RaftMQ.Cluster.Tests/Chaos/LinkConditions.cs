@@ -3,9 +3,10 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// <summary>The conditions of a link.</summary>
 /// <param name="Delay">The delay of all data.</param>
 /// <param name="Jitter">The largest additional delay of a single chunk.</param>
-/// <param name="Loss">The fraction of lost chunks. TCP retransmits a lost chunk, and later chunks
-/// wait for it. So a loss is simulated as a pause of one retransmission timeout, which doubles with
-/// each loss in a row.</param>
+/// <param name="Loss">
+/// The fraction of lost chunks. TCP retransmits a lost chunk, and later chunks wait for it. So a loss is simulated as a pause of
+/// one retransmission timeout, which doubles with each loss in a row.
+/// </param>
 /// <param name="IsClosed">Whether the link blocks all data until it is opened again.</param>
 internal sealed record LinkConditions(TimeSpan Delay, TimeSpan Jitter, double Loss = 0, bool IsClosed = false)
 {

@@ -5,9 +5,7 @@ internal static class LinkFaults
 {
     private static readonly TimeSpan BetweenResets = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>
-    /// The time until all data that was in transit when a link was cut has arrived.
-    /// </summary>
+    /// <summary>The time until all data that was in transit when a link was cut has arrived.</summary>
     private static readonly TimeSpan UntilSettled = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Blocks all traffic between a node and the others.</summary>

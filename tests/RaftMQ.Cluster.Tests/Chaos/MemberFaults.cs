@@ -20,8 +20,7 @@ internal static class MemberFaults
     }
 
     /// <summary>
-    /// Replaces a node with the spare node, and then the spare node with the first one, which has
-    /// an empty folder.
+    /// Replaces a node with the spare node. Then replaces the spare node with the first node, which now has an empty folder.
     /// </summary>
     public static async Task<string> ReplaceAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {
@@ -58,8 +57,8 @@ internal static class MemberFaults
     }
 
     /// <summary>
-    /// Requests a change. If another fault is active, the request is repeated at each remaining
-    /// member in turn until it succeeds. Every change can be repeated safely.
+    /// Requests a change. If another fault is active, the request is retried at each remaining member in turn until it succeeds.
+    /// Every change is idempotent.
     /// </summary>
     private static async Task SucceedAsync(TestBed testBed, int[] stay, params string[] arguments)
     {

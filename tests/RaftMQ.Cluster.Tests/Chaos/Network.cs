@@ -4,10 +4,9 @@ using System.Net;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// A network for each node, and a hub that connects them. Node i has the address 10.77.0.i. The
-/// other nodes know it as 10.77.1.i. This address belongs to the hub, where the proxy accepts its
-/// connections. So all traffic between i and j has an address of the hub at both ends. A blackhole
-/// route at i for the address of j drops everything that i sends to j, including acknowledgements.
+/// A network for each node, and a hub that connects them. Node i has the address 10.77.0.i. The other nodes know it as 10.77.1.i.
+/// This address belongs to the hub, where the proxy accepts its connections. So all traffic between i and j has an address of the
+/// hub at both ends. A blackhole route at i for the address of j drops everything that i sends to j, including acknowledgements.
 /// </summary>
 internal sealed class Network : IDisposable
 {
@@ -49,9 +48,7 @@ internal sealed class Network : IDisposable
     /// <summary>The address of a node itself.</summary>
     public static IPAddress OwnAddress(int id) => new([10, 77, 0, (byte)id]);
 
-    /// <summary>
-    /// The address at which the other nodes see the node, and at which the node sees them.
-    /// </summary>
+    /// <summary>The address at which the other nodes see the node, and at which the node sees them.</summary>
     public static IPAddress ProxyAddress(int id) => new([10, 77, 1, (byte)id]);
 
     /// <summary>A machine in this network.</summary>
@@ -62,10 +59,7 @@ internal sealed class Network : IDisposable
         Http = _clients[id - 1],
     };
 
-    /// <summary>
-    /// Blocks all traffic from one node to another. The link opens after as many calls of the
-    /// opposite operation.
-    /// </summary>
+    /// <summary>Blocks all traffic from one node to another. Each call must be undone by a call of <see cref="Heal"/>.</summary>
     public void Cut(int from, int to)
     {
         lock (_routes)

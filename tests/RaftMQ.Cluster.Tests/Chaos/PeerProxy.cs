@@ -4,9 +4,8 @@ using System.Net.Sockets;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// A proxy on every link between nodes. It listens in the hub at the addresses that the nodes use
-/// for each other. It identifies the sender by its address, and forwards the data to the receiver
-/// under the conditions of the link.
+/// A proxy on every link between nodes. It listens in the hub at the addresses that the nodes use for each other. It identifies
+/// the sender by its address, and forwards the data to the receiver under the conditions of the link.
 /// </summary>
 internal sealed class PeerProxy : IDisposable
 {

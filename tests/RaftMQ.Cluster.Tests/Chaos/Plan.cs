@@ -1,15 +1,11 @@
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>A fault that is applied to a node.</summary>
-/// <param name="Fault">The fault.</param>
-/// <param name="Target">The affected node.</param>
-/// <param name="Duration">How long the fault lasts.</param>
 /// <param name="After">The start, relative to the start of the episode.</param>
 internal sealed record PlannedFault(Fault Fault, Target Target, TimeSpan Duration, TimeSpan After = default)
 {
     /// <summary>
-    /// Whether the fault lasts longer than any election on good links, whatever election timeout
-    /// the nodes use.
+    /// Whether the fault lasts longer than any election on good links, whatever election timeout the nodes use.
     /// </summary>
     public bool IsLongForAnyLink { get; init; }
 
@@ -45,7 +41,6 @@ internal sealed record PlannedFault(Fault Fault, Target Target, TimeSpan Duratio
 
 /// <summary>Faults that overlap. An episode begins and ends with a stable cluster.</summary>
 /// <param name="Start">The earliest start.</param>
-/// <param name="PlannedFaults">The faults.</param>
 internal sealed record Episode(TimeSpan Start, IReadOnlyList<PlannedFault> PlannedFaults)
 {
     /// <summary>Whether a majority may be unavailable during the episode.</summary>
@@ -53,10 +48,7 @@ internal sealed record Episode(TimeSpan Start, IReadOnlyList<PlannedFault> Plann
         PlannedFaults.Any(plannedFault => plannedFault.Fault.Impact == Impact.Majority)
         || PlannedFaults.Count(plannedFault => plannedFault.Fault.StopsANode) > (nodes - 1) / 2;
 
-    /// <summary>
-    /// Whether the episode contains only planned changes by an operator. They must not cause failed
-    /// requests.
-    /// </summary>
+    /// <summary>Whether the episode contains only planned changes by an operator. They must not cause failed requests.</summary>
     public bool IsPlannedChange => PlannedFaults is [{ Fault.Impact: Impact.AllNodes or Impact.MembershipChange }];
 
     public override string ToString() => string.Join(" + ", PlannedFaults);
@@ -66,29 +58,26 @@ internal sealed record Episode(TimeSpan Start, IReadOnlyList<PlannedFault> Plann
 internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episodes)
 {
     /// <summary>
-    /// In seconds: several times the duration of an election on good links, even on a busy machine.
-    /// The election timeout is 0.2 to 0.6 s there.
+    /// In seconds: several times the duration of an election on good links, even on a busy machine. The election timeout is 0.2
+    /// to 0.6 s there.
     /// </summary>
     private const double LongForAnyLink = 2.5;
 
     /// <summary>
-    /// In seconds: the latest start of the second fault after the first one, so that the first one
-    /// still has an effect.
+    /// In seconds: the latest start of the second fault after the first, so that the first fault still has an effect.
     /// </summary>
     private const double LatestPartner = 3;
 
     private static readonly TimeSpan BetweenEpisodes = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The number of nodes that may have lost their data at the same time. More nodes may be
-    /// unavailable; then the cluster waits.
+    /// The number of nodes that may have lost their data at the same time. More nodes may be unavailable; then the cluster waits.
     /// </summary>
     public int Minority => (Nodes - 1) / 2;
 
     /// <summary>
-    /// The plan that runs with every <c>dotnet test</c>. It contains every type of fault, as short
-    /// as possible. One fault overlaps with a membership change, and one pair leaves no
-    /// majority for a moment.
+    /// The plan that runs with every <c>dotnet test</c>. It contains every type of fault, as short as possible. One fault
+    /// overlaps with a membership change, and one pair leaves no majority for a moment.
     /// </summary>
     public static Plan Short()
     {
@@ -123,12 +112,9 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
     }
 
     /// <summary>
-    /// A plan that alternates single faults and pairs. It uses every type of fault before it
-    /// repeats one.
+    /// A plan that alternates single faults and pairs. The plan uses every type of fault before it repeats a type.
     /// </summary>
-    /// <param name="seed">The seed of the random numbers.</param>
     /// <param name="length">The approximate duration.</param>
-    /// <param name="nodes">The number of nodes.</param>
     /// <param name="only">The only fault to use, by name, or null for all.</param>
     public static Plan Long(int seed, TimeSpan length, int nodes, string? only = null)
     {
@@ -158,8 +144,7 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
     }
 
     /// <summary>
-    /// Whether two faults may overlap. At most a minority may lose its data, and each fault must
-    /// still have an effect.
+    /// Whether two faults may overlap. At most a minority may lose its data, and each fault must still have an effect.
     /// </summary>
     public bool MayGoTogether(Fault one, Fault other)
     {
@@ -189,8 +174,8 @@ internal sealed record Plan(string Name, int Nodes, IReadOnlyList<Episode> Episo
     {
         Target[] free = [.. fault.Targets.Where(target => target == Target.Everybody || !taken.Contains(target))];
 
-        // Short faults are preferred. They end before clients switch to another node, so the
-        // clients see the answers of the affected node.
+        // Short faults are preferred. They end before clients switch to another node, so the clients see the responses of the
+        // affected node.
         double part = random.NextDouble();
         double seconds = fault.ShortestSeconds + (part * part * (fault.LongestSeconds - fault.ShortestSeconds));
         return new PlannedFault(fault, free[random.Next(free.Length)], TimeSpan.FromSeconds(Math.Round(seconds, 1)));

@@ -23,8 +23,8 @@ internal static class ProcessFaults
         {
             await Eventually.TrueAsync(() => Signals.IsPaused(process), () => $"node {target} is not suspended");
 
-            // A request to the suspended node blocks until its timeout. It runs in parallel, so
-            // that it does not extend the pause.
+            // A request to the suspended node blocks until its timeout. It runs in parallel, so that it does not extend the
+            // pause.
             Task<Report?> asked = testBed.Cluster[target].ReportAsync();
             await TestBed.WaitAsync(duration);
             (asked.IsCompleted && await asked is not null).ShouldBeFalse("a suspended node does not respond");
@@ -38,9 +38,8 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// Stops and restarts one node after the other. Clients notice by themselves that a node stops.
-    /// They do not use it until it has caught up, because a start may take longer than their
-    /// timeout.
+    /// Stops and restarts one node after the other. Clients notice by themselves that a node stops. They do not use it until it
+    /// has caught up, because a start may take longer than their timeout.
     /// </summary>
     public static async Task<string> RollAsync(TestBed testBed, int target, TimeSpan duration, Random random)
     {

@@ -6,8 +6,8 @@ using System.Threading.Channels;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// A connection between two nodes through the proxy: two sockets and the data in transit between
-/// them. When one side closes, the other side closes after all earlier data has arrived.
+/// A connection between two nodes through the proxy: two sockets and the data in transit between them. When one side closes, the
+/// other side closes after all earlier data has arrived.
 /// </summary>
 internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link forward, Link backward)
 {
@@ -17,8 +17,8 @@ internal sealed class ProxiedConnection(Socket dialler, Socket dialled, Link for
     private const int MaxChunks = 256;
 
     /// <summary>
-    /// The same timeout as in the nodes (RFC 5482). It closes a connection whose other side accepts
-    /// no data or does not respond keep-alive packets for this time.
+    /// The same timeout as in the nodes (RFC 5482). A connection is closed if the other side accepts no data or does not respond
+    /// to keep-alive packets for this time.
     /// </summary>
     private const int UserTimeoutMilliseconds = 10_000;
     private const int KeepAliveIdleSeconds = 5;

@@ -2,12 +2,8 @@ using System.Diagnostics;
 
 namespace RaftMQ.Cluster.Tests.Chaos;
 
-/// <summary>
-/// The state of a stable cluster: all nodes have caught up with one leader in one term, for some
-/// time.
-/// </summary>
+/// <summary>The state of a stable cluster: all nodes have caught up with one leader in one term, for some time.</summary>
 /// <param name="Leader">The id of the leader.</param>
-/// <param name="Term">The term.</param>
 /// <param name="ElectionTimeout">The longest election timeout of the nodes.</param>
 /// <param name="Since">The start of the stable period.</param>
 internal sealed record Recovery(int Leader, ulong Term, TimeSpan ElectionTimeout, long Since)

@@ -8,8 +8,8 @@ using RaftMQ.Cluster.Tests.Soaks;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// One AMQP client on each node. All of them publish to a queue with a single active consumer, and
-/// consume it. A client stays with its node, and connects again when its connection is closed.
+/// One AMQP client on each node. All of them publish to a queue with a single active consumer, and consume it. A client stays
+/// with its node, and connects again when its connection is closed.
 /// </summary>
 internal sealed class SingleActiveConsumers : IAsyncDisposable
 {
@@ -37,18 +37,17 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
     /// <summary>The environment of a node that these clients use.</summary>
     public static Dictionary<string, string> Settings => new() { ["RAFTMQ_AMQP_LISTEN"] = Port.ToString() };
 
-    /// <summary>The client that has got the latest message.</summary>
+    /// <summary>The client that has received the latest message.</summary>
     public Client? Active => Volatile.Read(ref _active);
 
-    /// <summary>How often another client became the active one.</summary>
+    /// <summary>How often the active client has changed.</summary>
     public int HandOvers { get; private set; }
 
-    /// <summary>Deliveries to a client while the connection of the one before was open.</summary>
+    /// <summary>Deliveries to a client while the connection of the previous active client was still open.</summary>
     public IReadOnlyCollection<string> Overlaps => _overlaps;
 
     /// <summary>
-    /// A paused process cannot close its connections. So its client may still be connected when the
-    /// next one gets messages.
+    /// A paused process cannot close its connections. So its client may still be connected when the next client gets messages.
     /// </summary>
     public void OnPaused(int node)
     {
@@ -58,7 +57,7 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the connections of other active clients until the one of a node is active.</summary>
+    /// <summary>Closes the connections of other active clients until the client of this node is active.</summary>
     public async Task<Client> ActivateAsync(int node)
     {
         await Eventually.TrueAsync(
@@ -154,7 +153,7 @@ internal sealed class SingleActiveConsumers : IAsyncDisposable
 
         public IConnection Connection => connection;
 
-        /// <summary>When the newest message that it got was published, as a timestamp.</summary>
+        /// <summary>The publish timestamp of the newest message that the client has received.</summary>
         public long NewestPublishedAt { get; set; }
 
         public bool WasPaused { get; set; }

@@ -3,9 +3,9 @@ using System.Globalization;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// A wall clock for one node, which can be changed while the node runs (libfaketime). The monotonic
-/// clock is not changed, as when an operator sets a real clock. The library has to exclude it
-/// explicitly, also for waiting threads. Otherwise every wait would end at once.
+/// A wall clock for one node, which can be changed while the node runs (libfaketime). The monotonic clock is not changed, as when
+/// an operator sets a real clock. The library has to exclude it explicitly, also for waiting threads. Otherwise every wait would
+/// end at once.
 /// </summary>
 internal sealed class SteppedClock : IDisposable
 {
@@ -37,8 +37,7 @@ internal sealed class SteppedClock : IDisposable
     /// <summary>Sets the clock to the correct time plus an offset.</summary>
     public void Step(TimeSpan offset)
     {
-        // The library reads the file at every access to the clock, so the file must always be
-        // complete.
+        // The library reads the file at every access to the clock, so the file must always be complete.
         string written = _file + ".new";
         File.WriteAllText(written, offset.TotalSeconds.ToString("+0;-0;+0", CultureInfo.InvariantCulture));
         File.Move(written, _file, overwrite: true);

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Cluster.Tests.Chaos;
 
 /// <summary>
-/// The cluster that the faults are applied to. Each node has its own network, disk and clock. One
-/// node is a spare. Clients use the cluster all the time.
+/// The cluster that the faults are applied to. Each node has its own network, disk and clock. One node is a spare. Clients use
+/// the cluster all the time.
 /// </summary>
 internal sealed class TestBed : IDisposable
 {
@@ -14,9 +14,7 @@ internal sealed class TestBed : IDisposable
     private const int BulkBytes = 8 * 1024 * 1024;
     private const int BulkClients = 2;
 
-    /// <summary>
-    /// The target rate. It is higher than the required one, because faults reduce the rate.
-    /// </summary>
+    /// <summary>The target rate. It is higher than the required rate, because faults reduce the rate.</summary>
     private const int RequestsPerSecond = 800;
     private const int Publishers = 8;
     private const int Backlog = 200;
@@ -29,8 +27,7 @@ internal sealed class TestBed : IDisposable
     };
 
     /// <summary>
-    /// Request keys are kept for twice the duration of the longest fault, because a clock jump may
-    /// halve this time.
+    /// Idempotency keys are kept for twice the duration of the longest fault, because a clock jump may halve this time.
     /// </summary>
     private static readonly object LongKeyWindow = new
     {
@@ -87,21 +84,20 @@ internal sealed class TestBed : IDisposable
     public bool HasSingleFault { get; set; }
 
     /// <summary>
-    /// Whether the faults verify that they had their effect in time. This needs a machine that is
-    /// not overloaded.
+    /// Whether the faults verify that they had their effect in time. This needs a machine that is not overloaded.
     /// </summary>
     public bool ChecksTiming { get; init; } = true;
 
     /// <summary>
-    /// The number of HTTP consumers. All clients get the same share of the request rate. So the
-    /// backlog grows unless there are more consumers than the eight publishers.
+    /// The number of HTTP consumers. All clients get the same share of the request rate. So the backlog grows unless there are
+    /// more consumers than the eight publishers.
     /// </summary>
     public int Consumers { get; init; } = 7;
 
     /// <summary>The id of a node that a rolling restart leaves out, or null.</summary>
     public int? SteadyNode { get; set; }
 
-    /// <summary>Is called with the id of a node before its process is paused.</summary>
+    /// <summary>Called with the id of a node before its process is paused.</summary>
     public Action<int>? OnPause { get; set; }
 
     public Network Network { get; }
@@ -166,9 +162,7 @@ internal sealed class TestBed : IDisposable
                 "the clock does not advance", duration + Eventually.Patience);
     }
 
-    /// <summary>
-    /// Publishes large messages in addition to the load until the condition is true.
-    /// </summary>
+    /// <summary>Publishes large messages in addition to the load until the condition is true.</summary>
     public async Task FillUntilAsync(Func<bool> condition, string failureMessage)
     {
         using var enough = new CancellationTokenSource();

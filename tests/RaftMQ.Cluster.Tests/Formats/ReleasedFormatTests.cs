@@ -6,9 +6,8 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests.Formats;
 
 /// <summary>
-/// A node must serve all messages of the data folder of each released format. The folders are
-/// stored next to this file and never change after the release. RAFTMQ_KEEP_FOLDER=format-N.zip
-/// creates one in the current format.
+/// A node must serve all messages of the data folder of each released format. The folders are stored next to this file and never
+/// change after the release. RAFTMQ_KEEP_FOLDER=format-N.zip creates one in the current format.
 /// </summary>
 [Collection("cluster")]
 public sealed class ReleasedFormatTests
@@ -17,9 +16,7 @@ public sealed class ReleasedFormatTests
     private const int FillerBytes = 900_000;
     private const int Fillers = 24;
 
-    /// <summary>
-    /// Frequent snapshots compact the log and move message bodies to separate files.
-    /// </summary>
+    /// <summary>Frequent snapshots compact the log and move message bodies to separate files.</summary>
     private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
 
     public static TheoryData<string> Folders() =>
@@ -102,8 +99,8 @@ public sealed class ReleasedFormatTests
             (await node.PublishAsync("clicks", $"m{i}")).IsDone.ShouldBeTrue();
         }
 
-        // The log is compacted. The waiting messages are in a file of bodies. There are also
-        // snapshots and a log that continues after them.
+        // The log is compacted. The waiting messages are in a file of bodies. There are also snapshots and a log that continues
+        // after them.
         await Eventually.TrueAsync(() => Has(cluster, "*.bodies") && Has(cluster, "*.snapshot"), cluster.Outputs);
         (await node.PopAsync("orders")).Message.ShouldBe(Orders().First());
         await cluster.StopAsync(1);

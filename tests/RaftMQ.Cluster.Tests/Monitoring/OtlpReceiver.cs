@@ -7,11 +7,11 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
-/// <summary>A span that a collector has received, with its attributes that are texts.</summary>
+/// <summary>A span that a collector has received, with its string attributes.</summary>
 internal sealed record ReceivedSpan(
     string Name, string Trace, string Id, string Parent, string State, Dictionary<string, string> Attributes);
 
-/// <summary>A collector for OTLP. The numbers of fields are those of its schema.</summary>
+/// <summary>A collector for OTLP. The field numbers come from the OTLP schema.</summary>
 internal sealed class OtlpReceiver : IAsyncDisposable
 {
     private const string Grpc = "/opentelemetry.proto.collector";

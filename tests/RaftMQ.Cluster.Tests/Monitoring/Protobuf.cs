@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
-/// <summary>Reads the texts, bytes and messages in a message of Protocol Buffers.</summary>
+/// <summary>Reads the strings, bytes and nested messages of a Protocol Buffers message.</summary>
 internal readonly record struct Protobuf(ReadOnlyMemory<byte> Bytes)
 {
     /// <summary>All values of a field.</summary>

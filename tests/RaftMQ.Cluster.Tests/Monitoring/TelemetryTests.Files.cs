@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
-/// <summary>The reference, the dashboard and the alert rules fit the real metrics.</summary>
+/// <summary>The reference, the dashboard and the alert rules match the real metrics.</summary>
 public sealed partial class TelemetryTests
 {
     /// <summary>Prometheus adds these labels itself.</summary>
@@ -91,7 +91,7 @@ public sealed partial class TelemetryTests
         return File.ReadAllText(Path.Combine(folder.FullName, path));
     }
 
-    /// <summary>The totals and the single queues, after a publish and a purge.</summary>
+    /// <summary>The metrics of the totals and of each queue, after a publish and a purge.</summary>
     private async Task<string[]> AllLinesAsync()
     {
         int leader = await PublishOnLeaderAsync("jobs");

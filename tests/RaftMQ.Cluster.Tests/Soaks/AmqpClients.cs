@@ -7,8 +7,8 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Publishers with confirms, consumers with manual acknowledgements, and a client that opens and
-/// closes connections, channels and temporary queues all the time.
+/// Publishers with confirms, consumers with manual acknowledgements, and a client that opens and closes connections, channels and
+/// temporary queues all the time.
 /// </summary>
 internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
 {
@@ -54,9 +54,7 @@ internal sealed class AmqpClients(AmqpConnections connections) : IDisposable
         Ledger.Violations.ShouldBeEmpty();
     }
 
-    /// <summary>
-    /// Stops the clients. The queue must become empty, and no temporary queue may remain.
-    /// </summary>
+    /// <summary>Stops the clients. The queue must become empty, and no temporary queue may remain.</summary>
     public async Task VerifyAsync(NodeClient node)
     {
         await _stopPublishing.CancelAsync();

@@ -23,9 +23,7 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
 
     public IPEndPoint AddressOf(int id) => _forwarders[id - 1].Address;
 
-    /// <summary>
-    /// Runs a client until cancelled. When its work ends or fails, it connects to the next node.
-    /// </summary>
+    /// <summary>Runs a client until cancelled. When its work ends or fails, the client connects to the next node.</summary>
     public async Task RunAsync(int client, Func<IConnection, Task> work, CancellationToken stop)
     {
         for (int turn = client; !stop.IsCancellationRequested; turn++)
@@ -77,7 +75,7 @@ internal sealed class AmqpConnections(TestBed testBed, Certificates certificates
 
     public void Dispose() => Array.ForEach(_forwarders, forwarder => forwarder.Dispose());
 
-    /// <summary>Whether no fault explains a failure. It ends its client, and the test.</summary>
+    /// <summary>Whether no injected fault explains a failure. Such a failure ends the client and the test.</summary>
     private static bool IsInternalError(Exception failure) => failure switch
     {
         ShouldAssertException or PublishException { IsReturn: true } => true,

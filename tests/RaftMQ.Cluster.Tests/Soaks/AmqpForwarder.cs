@@ -5,8 +5,8 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Forwards a loopback port to the AMQP port of a node. RabbitMQ's client creates its own sockets,
-/// so it cannot enter the network of the node. TLS passes through unchanged.
+/// Forwards a loopback port to the AMQP port of a node. RabbitMQ's client creates its own sockets, so it cannot enter the network
+/// of the node. TLS passes through unchanged.
 /// </summary>
 internal sealed class AmqpForwarder : IDisposable
 {

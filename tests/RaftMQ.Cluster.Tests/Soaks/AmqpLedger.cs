@@ -5,8 +5,8 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Records what happened to each AMQP message, in one byte. A message is published only once, so
-/// every repeated delivery comes from the cluster.
+/// Records what happened to each AMQP message, in one byte. A message is published only once, so every repeated delivery comes
+/// from the cluster.
 /// </summary>
 internal sealed class AmqpLedger
 {
@@ -36,7 +36,7 @@ internal sealed class AmqpLedger
     public static byte[] BodyOf(int number) =>
         Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture).PadRight(BodyBytes));
 
-    /// <summary>Returns the number for a new message.</summary>
+    /// <summary>Returns the id for a new message.</summary>
     public int Begin()
     {
         lock (_gate)
@@ -56,8 +56,8 @@ internal sealed class AmqpLedger
     }
 
     /// <summary>
-    /// Records a delivery. At most one delivery of a message may lack the flag. It need not arrive
-    /// first, because its node may be paused.
+    /// Records a delivery. At most one delivery of a message may lack the redelivered flag. That delivery need not arrive first,
+    /// because its node may be paused.
     /// </summary>
     public void Deliver(ReadOnlySpan<byte> body, bool isRedelivered)
     {

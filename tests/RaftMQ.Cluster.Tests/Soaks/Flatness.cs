@@ -1,11 +1,9 @@
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// Compares the median of the last third of a series with the median of the middle third. The first
-/// third is the warm-up. Medians ignore the peaks after faults.
+/// Compares the median of the last third of a series with the median of the middle third. The first third is the warm-up. Medians
+/// ignore the peaks after faults.
 /// </summary>
-/// <param name="Middle">The median of the middle third.</param>
-/// <param name="Last">The median of the last third.</param>
 /// <param name="Limit">The highest median of the last third that counts as flat.</param>
 internal sealed record Flatness(double Middle, double Last, double Limit)
 {

@@ -10,8 +10,8 @@ internal sealed class ResourceUse(ServeCluster cluster, int members)
     private const int PrintedValues = 18;
 
     /// <summary>
-    /// The slack covers the steps in which each value moves: a heap that grows, clients that change
-    /// their node, and a segment of the log.
+    /// The slack covers the steps in which each value moves: a heap that grows, clients that change their node, and a segment of
+    /// the log.
     /// </summary>
     private static readonly Resource[] Resources =
     [
@@ -23,7 +23,7 @@ internal sealed class ResourceUse(ServeCluster cluster, int members)
 
     private readonly List<(int Node, Resource Resource, double Value)> _samples = [];
 
-    /// <summary>Measures all members, and returns the values of one as text.</summary>
+    /// <summary>Measures all members, and returns the values of one member as text.</summary>
     public string Sample(int shown)
     {
         for (int id = 1; id <= members; id++)

@@ -21,7 +21,7 @@ public sealed class SoakCheckTests
         Array.ForEach(numbers, ledger.Confirm);
         ledger.Begin();
 
-        // A slow consumer may see the first delivery after another one has seen the second.
+        // A slow consumer may see the first delivery after another consumer has seen the second.
         ledger.Deliver(AmqpLedger.BodyOf(0), isRedelivered: true);
         ledger.Deliver(AmqpLedger.BodyOf(0), isRedelivered: false);
         ledger.Deliver(AmqpLedger.BodyOf(1), isRedelivered: false);

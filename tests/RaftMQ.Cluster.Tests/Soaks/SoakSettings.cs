@@ -11,8 +11,8 @@ internal static class SoakSettings
         : TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// Whether growth fails the test. The first third must be longer than the key window of four
-    /// minutes, because the state grows until then.
+    /// Whether growth fails the test. The first third must be longer than the key window of four minutes, because the state grows
+    /// until then.
     /// </summary>
     public static bool JudgesFlatness => Length >= TimeSpan.FromMinutes(15);
 

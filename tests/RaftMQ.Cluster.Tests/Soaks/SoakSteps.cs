@@ -44,8 +44,8 @@ internal sealed class SoakSteps(TestBed testBed, Certificates certificates, Amqp
     }
 
     /// <summary>
-    /// Applies the faults of an episode. If one would end the steady node, that node first swaps
-    /// its role with another one. So leaders are still killed as often as planned.
+    /// Applies the faults of an episode. If a fault would kill the steady node, that node first swaps its role with another node.
+    /// So leaders are still killed as often as planned.
     /// </summary>
     public async Task<string> ApplyAsync(Episode episode, int leader)
     {

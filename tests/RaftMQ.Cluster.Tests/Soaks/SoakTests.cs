@@ -4,8 +4,8 @@ using RaftMQ.Cluster.Tests.Chaos;
 namespace RaftMQ.Cluster.Tests.Soaks;
 
 /// <summary>
-/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS
-/// and with clients of HTTP and AMQP. No time limit is checked, except the usual patience.
+/// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP and AMQP. No
+/// time limit is checked, except the usual timeouts.
 /// </summary>
 [Collection("cluster")]
 public sealed class SoakTests
@@ -66,7 +66,7 @@ public sealed class SoakTests
         await RecoverAsync(await steps.UpgradeAsync());
         RaftMqProcess steady = testBed.Cluster.Process(SoakSteps.SteadyNode);
 
-        // The plan has spare episodes, because the clock ends the run.
+        // The plan has spare episodes, because the test ends after a fixed time.
         IReadOnlyList<Episode> episodes = Plan.Long(SoakSettings.Seed, 3 * SoakSettings.Length, Members).Episodes;
         int leader = 0;
         for (int i = 0; i < episodes.Count && (i == 0 || _clock.Elapsed < SoakSettings.Length); i++)

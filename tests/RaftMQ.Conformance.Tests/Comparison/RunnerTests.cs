@@ -48,7 +48,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
     {
         var recording = Recording.Parse(Text.Replace(recorded, changed));
 
-        // Without patience a busy machine may show a difference too early. Only then does the test wait.
+        // With a short timeout, a busy machine may show a difference too early. Only then does the test wait longer.
         Verdict verdict = await Runner.ReplayAsync(node.Cluster.NextNode(), recording, TimeSpan.Zero);
         if (verdict.ComparedSteps < step || verdict.Difference?.Missing.Count > 1)
         {

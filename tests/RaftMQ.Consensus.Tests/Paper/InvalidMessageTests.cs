@@ -3,9 +3,7 @@ using static RaftMQ.Consensus.Tests.Paper.Server;
 
 namespace RaftMQ.Consensus.Tests.Paper;
 
-/// <summary>
-/// Messages that no correct server sends are dropped. All messages of a correct server are valid.
-/// </summary>
+/// <summary>Messages that no correct server sends are dropped. All messages of a correct server are valid.</summary>
 public sealed class InvalidMessageTests
 {
     private static readonly byte[] InvalidConfiguration = [1];

@@ -168,8 +168,7 @@ public sealed class Section5_3_LogReplicationTests
         follower.Receive(Replicates(S2, 4, At(1, 1), 0, Entry(2, 2), Entry(3, 4)));
         follower.Sent();
 
-        // The first three writes are durable. The disk contained entry 2 of term 2 before, but now
-        // it contains entry 2 of term 3.
+        // The first three writes are durable. The disk contained entry 2 of term 2 before, but now it contains entry 2 of term 3.
         follower.Core.OnPersisted(new Term(2), At(2, 2));
         follower.Core.OnPersisted(new Term(3), At(2, 3));
         follower.Core.OnPersisted(new Term(4), At(2, 3));
@@ -303,9 +302,8 @@ public sealed class Section5_3_LogReplicationTests
     }
 
     /// <summary>
-    /// After each report of a conflict the leader would send entries that the full disk cannot
-    /// store. So the follower reports a conflict only when that may lead to a commit, or after a
-    /// pause.
+    /// After each report of a conflict the leader would send entries that the full disk cannot store. So the follower reports a
+    /// conflict only when that may lead to a commit, or after a pause.
     /// </summary>
     [Fact]
     public void A_follower_with_a_full_disk_rarely_reports_a_conflict()

@@ -4,8 +4,7 @@ using static RaftMQ.Consensus.Tests.Paper.Server;
 namespace RaftMQ.Consensus.Tests.Paper;
 
 /// <summary>
-/// §5.6 Timing and availability. The election timeout follows the measured response times
-/// (docs/decisions/0012).
+/// §5.6 Timing and availability. The election timeout follows the measured response times (docs/decisions/0012).
 /// </summary>
 public sealed class Section5_6_TimingTests
 {
@@ -231,8 +230,7 @@ public sealed class Section5_6_TimingTests
     }
 
     /// <summary>
-    /// Lets time pass. One follower answers each heartbeat after a number of ticks, and all entries
-    /// are durable there at once.
+    /// Lets time pass. One follower responds to each heartbeat after a number of ticks, and its entries are durable at once.
     /// </summary>
     private static void RunFor(Server leader, int ticks, ServerId follower, int respondsAfter)
     {

@@ -4,8 +4,8 @@ using static RaftMQ.Consensus.Tests.Paper.Server;
 namespace RaftMQ.Consensus.Tests.Paper;
 
 /// <summary>
-/// §7 Log compaction, and InstallSnapshot of Figure 13. The snapshots in these tests have 10 bytes
-/// and are sent in pieces of 4 bytes.
+/// §7 Log compaction, and InstallSnapshot of Figure 13. The snapshots in these tests have 10 bytes and are sent in pieces of 4
+/// bytes.
 /// </summary>
 public sealed class Section7_LogCompactionTests
 {
@@ -674,8 +674,8 @@ public sealed class Section7_LogCompactionTests
     }
 
     /// <summary>
-    /// Otherwise the leader could compact the next entries before the follower has them, and the
-    /// follower would need one snapshot after another.
+    /// Otherwise the leader could compact the next entries before the follower has them, and the follower would need one snapshot
+    /// after another.
     /// </summary>
     [Fact]
     public void The_log_after_an_installed_snapshot_is_kept_until_the_follower_reaches_a_newer_one()
@@ -859,8 +859,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     /// <summary>
-    /// S1 leads term 2 and has entries 6 to 8 in its log. Earlier entries are only in a snapshot.
-    /// S2 has all entries.
+    /// S1 leads term 2 and has entries 6 to 8 in its log. Earlier entries are only in a snapshot. S2 has all entries.
     /// </summary>
     private static Server LeaderWithCompactedLog()
     {
@@ -873,7 +872,7 @@ public sealed class Section7_LogCompactionTests
         leader.Receive(new AppendEntriesResponse(S3, S1, leader.Core.CurrentTerm, false, LogIndex.Zero, At(2, 0), 0, true))
             .Sent();
 
-    /// <summary>S3 answers without progress.</summary>
+    /// <summary>S3 responds without progress.</summary>
     private static void WaitWithoutProgress(Server leader, int ticks)
     {
         for (int i = 0; i < ticks; i++)

@@ -3,9 +3,9 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus.Tests.Paper;
 
 /// <summary>
-/// Server S1 of three, unless the test says otherwise. The test sends the messages of the other
-/// servers. The disk completes every write at once, unless the test holds it. Entry 1 is the first
-/// entry of the cluster. For example, a log with the terms [1, 1, 2] has entries 1, 2 and 3.
+/// Server S1 of three, unless the test says otherwise. The test sends the messages of the other servers. The disk completes every
+/// write at once, unless the test holds it. Entry 1 is the first entry of the cluster. For example, a log with the terms [1, 1,
+/// 2] has entries 1, 2 and 3.
 /// </summary>
 internal sealed class Server
 {
@@ -63,13 +63,13 @@ internal sealed class Server
     /// <summary>Pieces of snapshots that the disk has not written yet.</summary>
     public Queue<SnapshotPiece> Pieces { get; } = new();
 
-    /// <summary>Requests for pieces of snapshots that the owner has not responded yet.</summary>
+    /// <summary>Requests for pieces of snapshots that the owner has not responded to yet.</summary>
     public Queue<SnapshotLoad> SnapshotLoads { get; } = new();
 
     /// <summary>Requests for log entries.</summary>
     public Queue<LoadRequest> Loads { get; } = new();
 
-    /// <summary>Reads that may be answered.</summary>
+    /// <summary>Reads that may be served.</summary>
     public List<ReadReady> ReadsReady { get; } = [];
 
     public HardState? LastHardState { get; private set; }
@@ -80,13 +80,12 @@ internal sealed class Server
     public static Server Of(int servers, params ulong[] terms) => new(servers, terms, new HardState(new Term(terms[^1]), null));
 
     /// <summary>
-    /// A server whose election timeout may become five times as long. All other servers here have a
-    /// fixed timeout.
+    /// A server whose election timeout may become five times as long. All other servers here have a fixed timeout.
     /// </summary>
     public static Server WithAdaptiveTimeout(int servers, params ulong[] terms) =>
         new(servers, terms, new HardState(new Term(terms[^1]), null), longestTimeout: 5 * ElectionTimeoutTicks);
 
-    /// <summary>Like <see cref="WithAdaptiveTimeout"/>, and it forgets long response times early.</summary>
+    /// <summary>Like <see cref="WithAdaptiveTimeout"/>, but the server forgets long response times early.</summary>
     public static Server WithRecovery(int ticks) =>
         new(3, [1, 1], new HardState(new Term(1), null), longestTimeout: 5 * ElectionTimeoutTicks, recoveryTicks: ticks);
 
@@ -100,8 +99,8 @@ internal sealed class Server
         new(3, terms, new HardState(new Term(terms[^1]), null), compacted, isInMemory);
 
     /// <summary>
-    /// A server after a start. All its entries have time 0. Its disk has also truncated later
-    /// entries, the last one with the time <paramref name="lastTime"/>.
+    /// A server after a start. All its entries have time 0. Its disk has also truncated later entries, the last one with the time
+    /// <paramref name="lastTime"/>.
     /// </summary>
     public static Server WithTruncatedEntry(long lastTime, bool isInMemory, int compacted, params ulong[] terms) =>
         new(3, terms, new HardState(new Term(terms[^1]), null), compacted, isInMemory, lastTime: lastTime);
@@ -167,8 +166,7 @@ internal sealed class Server
     }
 
     /// <summary>
-    /// The disk has written the last piece and installed the snapshot. The snapshot's configuration
-    /// has this number of servers.
+    /// The disk has written the last piece and installed the snapshot. The snapshot's configuration has this number of servers.
     /// </summary>
     public Server DiskInstalls(int servers = 3, long time = 0)
     {
@@ -189,9 +187,7 @@ internal sealed class Server
         return this;
     }
 
-    /// <summary>
-    /// The owner saves a snapshot up to one index and compacts the log up to another.
-    /// </summary>
+    /// <summary>The owner saves a snapshot up to one index and compacts the log up to another.</summary>
     public Server Compacts(ulong snapshot, ulong upTo)
     {
         Core.OnSnapshotSaved(new LogPosition(new LogIndex(snapshot), Core.Log.TermAt(new LogIndex(snapshot))!.Value));
@@ -219,10 +215,7 @@ internal sealed class Server
         return this;
     }
 
-    /// <summary>
-    /// Makes this server the leader of the next term. S2 votes for it, and S3 too in a cluster of
-    /// five.
-    /// </summary>
+    /// <summary>Makes this server the leader of the next term. S2 votes for it, and S3 too in a cluster of five.</summary>
     public Server Elected()
     {
         Ticks(2 * ElectionTimeoutTicks);
@@ -296,8 +289,7 @@ internal sealed class Server
             }
             else
             {
-                // There is nothing new to write, so these messages wait for the last write in
-                // progress.
+                // There is nothing new to write, so these messages wait for the last write in progress.
                 (_disk.Count > 0 ? _waitingForLast : _sent).AddRange(_output.SendAfterPersist);
             }
 

@@ -4,16 +4,15 @@ using static RaftMQ.Consensus.Tests.Paper.Server;
 namespace RaftMQ.Consensus.Tests.Paper;
 
 /// <summary>
-/// Chapter 4 of the thesis: learners, joint configurations and removed servers. A server with a
-/// wiped disk is replaced by the same steps (docs/decisions/0002).
+/// Chapter 4 of the thesis: learners, joint configurations and removed servers. A server with a wiped disk is replaced by the
+/// same steps (docs/decisions/0002).
 /// </summary>
 public sealed class Thesis4_MembershipChangesTests
 {
     [Fact]
     public void Majorities_before_and_after_every_allowed_step_overlap()
     {
-        // All configurations of three nodes. Each node is missing or has any suffrage, with one of
-        // two incarnations or with both.
+        // All configurations of three nodes. Each node is missing or has any suffrage, with one of two incarnations or with both.
         (Membership Membership, ulong Majorities)[] all =
             [.. AllOfThreeNodes().Select(membership => (membership, MajoritiesOf(membership)))];
         var found = new HashSet<string>();
@@ -29,8 +28,7 @@ public sealed class Thesis4_MembershipChangesTests
             }
         }
 
-        // These are all kinds of steps: (before is joint, after is joint, change of the number of
-        // members).
+        // These are all kinds of steps: (before is joint, after is joint, change of the number of members).
         found.Order(StringComparer.Ordinal).ShouldBe(
             [
                 "False False -1", "False False 1", "False True -1", "False True 0", "True False 0", "True False 1",
@@ -314,9 +312,7 @@ public sealed class Thesis4_MembershipChangesTests
         server.Core.KnowsItWasRemoved.ShouldBeTrue();
     }
 
-    /// <summary>
-    /// The leader sends it no later entries, so it must not wait for their commit.
-    /// </summary>
+    /// <summary>The leader sends no later entries to a removed server, so the server must not wait for their commit.</summary>
     [Fact]
     public void A_removed_server_knows_of_its_removal_before_later_configurations_are_committed()
     {
@@ -464,8 +460,7 @@ public sealed class Thesis4_MembershipChangesTests
     }
 
     /// <summary>
-    /// Under load a round ends only with the acknowledgement of the next entry, so it takes at
-    /// least one response time.
+    /// Under load a round ends only with the acknowledgement of the next entry, so it takes at least one response time.
     /// </summary>
     [Fact]
     public void A_distant_server_can_catch_up_too()
@@ -507,8 +502,7 @@ public sealed class Thesis4_MembershipChangesTests
         leader.Acknowledges(S2, 3).Acknowledges(S3, 3);
         Membership withoutThree = leader.Core.Membership!.Joint([], [S3.Node]);
 
-        // S4 and S5 have not been silent for an election timeout yet, but they have not answered
-        // this leader either.
+        // S4 and S5 have not been silent for an election timeout yet, but they have not responded to this leader either.
         leader.Core.ProposeMembership(default, withoutThree).Outcome.ShouldBe(ProposeOutcome.ChangeRefused);
         leader.Core.Role.ShouldBe(Role.Leader);
 
@@ -591,8 +585,8 @@ public sealed class Thesis4_MembershipChangesTests
     }
 
     /// <summary>
-    /// Returns a bit for each of the 64 sets of six servers (two incarnations of three nodes). The
-    /// bit is 1 if the set is a majority.
+    /// Returns a bit for each of the 64 sets of six servers (two incarnations of three nodes). The bit is 1 if the set is a
+    /// majority.
     /// </summary>
     private static ulong MajoritiesOf(Membership membership)
     {

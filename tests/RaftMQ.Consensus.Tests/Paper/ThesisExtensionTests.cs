@@ -4,8 +4,8 @@ using static RaftMQ.Consensus.Tests.Paper.Server;
 namespace RaftMQ.Consensus.Tests.Paper;
 
 /// <summary>
-/// Parts of the thesis that go beyond the paper: leadership transfer (3.10), replaced servers (4),
-/// stepping down (6.2), reads (6.4) and pre-votes (9.6).
+/// Parts of the thesis that go beyond the paper: leadership transfer (3.10), replaced servers (4), stepping down (6.2), reads
+/// (6.4) and pre-votes (9.6).
 /// </summary>
 public sealed class ThesisExtensionTests
 {
@@ -85,8 +85,7 @@ public sealed class ThesisExtensionTests
     [Fact]
     public void Servers_that_lose_their_leader_together_campaign_one_after_the_other()
     {
-        // The order is that of the node ids. After server 3 comes server 1. After server 2 come
-        // servers 3 and 1.
+        // The order is that of the node ids. After server 3 comes server 1. After server 2 come servers 3 and 1.
         Suspects(S3).Ticks(1).Sent<RequestVote>().ShouldNotBeEmpty();
         Server second = Suspects(S2);
         second.Ticks(1 + (HeartbeatTicks / 2)).Sent<RequestVote>().ShouldBeEmpty();

@@ -3,10 +3,9 @@ using System.Text;
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
 /// <summary>
-/// Random scenarios. Each seed chooses faults, proposals, snapshots and compactions, and half of
-/// the seeds also change the members and wipe disks. All servers must agree on the committed
-/// entries, and each committed entry must be on a majority of the disks. After the faults end,
-/// every server must catch up.
+/// Random scenarios. Each seed chooses faults, proposals, snapshots and compactions, and half of the seeds also change the
+/// members and wipe disks. All servers must agree on the committed entries, and each committed entry must be on a majority of the
+/// disks. After the faults end, every server must catch up.
 /// </summary>
 public sealed class RandomWalkTests
 {
@@ -154,10 +153,7 @@ public sealed class RandomWalkTests
             Check();
         }
 
-        /// <summary>
-        /// Ends all faults. Then a leader must be elected, and every member must commit a new
-        /// entry.
-        /// </summary>
+        /// <summary>Ends all faults. Then a leader must be elected, and every member must commit a new entry.</summary>
         public void Recover()
         {
             _cluster.Heal();
@@ -259,10 +255,7 @@ public sealed class RandomWalkTests
             }
         }
 
-        /// <summary>
-        /// Wipes a follower now and then, if all voters have their disks. The others are a majority
-        /// then.
-        /// </summary>
+        /// <summary>Wipes a follower now and then, if all voters have their disks. The others are a majority then.</summary>
         private void WipeFollowerOf(RaftCore leader)
         {
             bool isSettled = leader is { HasCommittedInOwnTerm: true, IsMembershipCommitted: true, Membership.IsJoint: false };
@@ -353,8 +346,8 @@ public sealed class RandomWalkTests
         }
 
         /// <summary>
-        /// Requires a committed entry to be on the disks of a majority. The configuration may be
-        /// that of any server that has the entry.
+        /// Requires a committed entry to be on the disks of a majority. The configuration may be that of any server that has the
+        /// entry.
         /// </summary>
         private void RequireOnDisks(LogPosition position)
         {

@@ -2,9 +2,7 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
-/// <summary>
-/// The servers of a scenario, the messages between them, and the trace of what happened.
-/// </summary>
+/// <summary>The servers of a scenario, the messages between them, and the trace of what happened.</summary>
 internal sealed class ScenarioCluster
 {
     private readonly List<(Message Message, int Order)> _messages = [];
@@ -15,9 +13,7 @@ internal sealed class ScenarioCluster
     private readonly LogEntry _first;
     private int _lastOrder;
 
-    /// <param name="size">The number of servers.</param>
-    /// <param name="logs">The terms of the entries of some servers. The others have only the first
-    /// entry of the cluster.</param>
+    /// <param name="logs">The terms of the entries of some servers. The others have only the first entry of the cluster.</param>
     /// <param name="maxAppendEntries">The largest number of entries in a message.</param>
     public ScenarioCluster(int size, IReadOnlyDictionary<uint, ulong[]> logs, int maxAppendEntries)
     {
@@ -91,8 +87,7 @@ internal sealed class ScenarioCluster
     }
 
     /// <summary>
-    /// Ticks a server until it campaigns. The connections of the other servers to their leader
-    /// break, so that they may vote.
+    /// Ticks a server until it campaigns. The connections of the other servers to their leader break, so that they may vote.
     /// </summary>
     public void TimeOut(uint server)
     {
@@ -111,8 +106,7 @@ internal sealed class ScenarioCluster
     }
 
     /// <summary>
-    /// Ticks a server until it campaigns, and delivers votes until it leads. Its first entries are
-    /// not delivered.
+    /// Ticks a server until it campaigns, and delivers votes until it leads. Its first entries are not delivered.
     /// </summary>
     public void Elect(uint server)
     {
@@ -154,9 +148,7 @@ internal sealed class ScenarioCluster
 
     public void Drop(Func<Message, bool> which) => _messages.RemoveAll(sent => which(sent.Message));
 
-    /// <summary>
-    /// Sets messages aside until <see cref="Undelay"/> puts them after all others.
-    /// </summary>
+    /// <summary>Sets messages aside until <see cref="Undelay"/> puts them after all others.</summary>
     public void Delay(Func<Message, bool> which)
     {
         _delayed.AddRange(_messages.Where(sent => which(sent.Message)));
@@ -169,9 +161,7 @@ internal sealed class ScenarioCluster
         _delayed.RemoveAll(sent => which(sent.Message));
     }
 
-    /// <summary>
-    /// Stores the configurations of a snapshot, because its ten bytes do not contain them.
-    /// </summary>
+    /// <summary>Stores the configurations of a snapshot, because its ten bytes do not contain them.</summary>
     public void RememberConfigurations(LogPosition snapshot, LogEntry[] configurations) =>
         _configurations[snapshot] = configurations;
 
@@ -206,10 +196,7 @@ internal sealed class ScenarioCluster
 
     public void Heal() => _cut.Clear();
 
-    /// <summary>
-    /// Replaces a server by a new incarnation. Its disk contains only the first entry of the
-    /// cluster.
-    /// </summary>
+    /// <summary>Replaces a server by a new incarnation. Its disk contains only the first entry of the cluster.</summary>
     public void Wipe(uint number, ulong incarnation)
     {
         var fresh = new ScenarioServer(this, number, incarnation);

@@ -3,8 +3,8 @@ using System.Text;
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
 /// <summary>
-/// The disk of a server: the term and the vote, the log after its base, the newest snapshot, and a
-/// snapshot that is being received.
+/// The disk of a server: the term and the vote, the log after its base, the newest snapshot, and a snapshot that is being
+/// received.
 /// </summary>
 internal sealed class ScenarioDisk
 {
@@ -18,7 +18,7 @@ internal sealed class ScenarioDisk
     /// <summary>The last entry of the newest snapshot; zero if there is none.</summary>
     public LogPosition NewestSnapshot { get; private set; }
 
-    /// <summary>Whether it refuses the next piece of a snapshot.</summary>
+    /// <summary>Whether the disk refuses the next piece of a snapshot.</summary>
     public bool RefusesNextPiece { get; set; }
 
     /// <summary>Writes entries before the server starts.</summary>
@@ -35,9 +35,7 @@ internal sealed class ScenarioDisk
         Configurations = [.. _configurations],
     };
 
-    /// <summary>
-    /// A crash of the process. The received pieces of a snapshot are useless after that.
-    /// </summary>
+    /// <summary>A crash of the process. The received pieces of a snapshot are useless after that.</summary>
     public void Crash() => _lastPiece = null;
 
     public void Keep(HardState? state, LogIndex? truncateFrom, IEnumerable<LogEntry> entries)
@@ -97,8 +95,6 @@ internal sealed class ScenarioDisk
         (_base, NewestSnapshot, _lastPiece) = (last.Snapshot, last.Snapshot, null);
     }
 
-    /// <summary>
-    /// The ten bytes of a snapshot. They differ for each server and each snapshot.
-    /// </summary>
+    /// <summary>The ten bytes of a snapshot. They differ for each server and each snapshot.</summary>
     public static string BytesOf(ServerId server, LogPosition snapshot) => $"S{server.Node}:{snapshot}".PadRight(10, '.');
 }

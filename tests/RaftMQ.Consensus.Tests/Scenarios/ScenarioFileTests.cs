@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
 /// <summary>
-/// Runs each text file in this folder and compares the trace with the file. With
-/// RAFTMQ_REWRITE_SCENARIOS=1 it writes the new trace into the file.
+/// Runs each text file in this folder and compares the trace with the file. With RAFTMQ_REWRITE_SCENARIOS=1 it writes the new
+/// trace into the file.
 /// </summary>
 public sealed class ScenarioFileTests
 {

@@ -4,9 +4,7 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus.Tests.Scenarios;
 
-/// <summary>
-/// Runs a scenario file. Scenarios/README.md describes the format and the commands.
-/// </summary>
+/// <summary>Runs a scenario file. Scenarios/README.md describes the format and the commands.</summary>
 internal sealed class ScenarioScript
 {
     private const string Separator = "----";
@@ -197,9 +195,7 @@ internal sealed class ScenarioScript
 
     private static uint Server(string word) => uint.Parse(word.AsSpan(1), CultureInfo.InvariantCulture);
 
-    /// <summary>
-    /// Returns a filter for "S1 -> S2", "to S2", "from S1", or nothing, which selects all messages.
-    /// </summary>
+    /// <summary>Returns a filter for "S1 -> S2", "to S2", "from S1", or nothing, which selects all messages.</summary>
     private static Func<Message, bool> Which(string[] words) => words switch
     {
         [_, var from, "->", var to] => message => message.From.Node.Value == Server(from) && message.To.Node.Value == Server(to),

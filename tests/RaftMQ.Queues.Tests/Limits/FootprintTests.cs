@@ -6,8 +6,7 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests.Limits;
 
 /// <summary>
-/// The engine's estimates of its memory and of its snapshots. These tests measure the heap of the
-/// process, so they run alone.
+/// The engine's estimates of its memory and of its snapshots. These tests measure the heap of the process, so they run alone.
 /// </summary>
 [Collection("memory")]
 public sealed class FootprintTests

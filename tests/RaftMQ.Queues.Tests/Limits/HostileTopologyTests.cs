@@ -19,7 +19,7 @@ public sealed class HostileTopologyTests
     private const int PublishEntries = 12;
     private const int TimeEntries = 60;
 
-    /// <summary>The bounds that the limits of work promise, in things that the test can count by itself.</summary>
+    /// <summary>The bounds that the work limits promise, in units that the test can count independently.</summary>
     private const int MaxCopies = (600_000 + 2_000_000) / 16;
     private const int MaxComparedHeaders = (600_000 + 2_000_000) / 2;
 

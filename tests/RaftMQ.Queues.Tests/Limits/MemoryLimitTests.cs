@@ -6,7 +6,7 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
-/// <summary>The replicated limit of the size of the state: what it stops, and what goes on at the limit.</summary>
+/// <summary>The replicated limit on the size of the state: what is refused at the limit, and what still works.</summary>
 public sealed class MemoryLimitTests
 {
     private const long LimitBytes = 60_000;

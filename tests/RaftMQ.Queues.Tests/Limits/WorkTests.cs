@@ -70,7 +70,7 @@ public sealed class WorkTests
         _test.Wait(1_000);
         _test.Engine.Used(Resource.Bindings).ShouldBe(_test.Engine.Bindings().Count());
 
-        // The inner exchange goes with its last binding, also if that is a dead one.
+        // The inner exchange is deleted with its last binding, even if that is a dead binding.
         _test.Engine.Used(Resource.Exchanges).ShouldBe(deleted == "queue" ? 1 : 2);
 
         void Declare()

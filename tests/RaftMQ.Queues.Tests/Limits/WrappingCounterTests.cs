@@ -5,7 +5,9 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
-/// <summary>Counters that reach their end do no harm. The tests set them close to the end, which would take days.</summary>
+/// <summary>
+/// Counters wrap without harm. The tests set the counters close to their maximum, because counting would take days.
+/// </summary>
 public sealed class WrappingCounterTests
 {
     private static readonly QueueName Jobs = QueueName.Of("jobs");

@@ -4,9 +4,9 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>
-/// Applies the same entries to the engine and to the model, and compares results, deliveries and
-/// state after each. A second engine gets each request in an entry of its own. A third one is
-/// restored from a snapshot of the first now and then. All invariants are checked after each entry.
+/// Applies the same entries to the engine and to the model, and compares results, deliveries and state after each entry. A second
+/// engine gets each request in a separate entry. A third engine is restored from a snapshot of the first now and then. All
+/// invariants are checked after each entry.
 /// </summary>
 internal sealed class Comparison
 {
@@ -34,14 +34,12 @@ internal sealed class Comparison
     public QueueEngine Engine => _engine;
 
     /// <summary>
-    /// Whether the engine took another request with the same key for the same one. It remembers
-    /// only 15 bits of a request, so this happens once in 32,768 times. The history ends here.
+    /// Whether the engine mistook a different request with the same key for a retry. The engine stores only a 15-bit hash of a
+    /// request, so this happens once in 32,768 times. A collision ends the history.
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
-    /// <summary>
-    /// Applies an entry. A batch whose number would be below 1 does not exist, and is left out.
-    /// </summary>
+    /// <summary>Applies an entry. A batch whose number would be below 1 does not exist, and is left out.</summary>
     public ModelResults? Apply(HistoryStep step)
     {
         NowMs += step.WaitMs;
@@ -83,9 +81,7 @@ internal sealed class Comparison
         _sinceCapture.Clear();
     }
 
-    /// <summary>
-    /// Restores what <see cref="Capture"/> kept, and applies the entries since then to the copy.
-    /// </summary>
+    /// <summary>Restores what <see cref="Capture"/> kept, and applies the entries since then to the copy.</summary>
     public void Restore(int chunkBytes)
     {
         if (_capture is null || HasKeyCollision)
@@ -134,7 +130,7 @@ internal sealed class Comparison
     }
 
     /// <summary>
-    /// Long polls wait until their queue is reported. One that has messages for them again must be.
+    /// Long polls wait until their queue is reported as ready. So a queue that has messages again must be reported.
     /// </summary>
     private void CheckReadyQueues()
     {
@@ -144,7 +140,6 @@ internal sealed class Comparison
         SameItems("queues with messages for takes that are not reported", _ready.Except(before).Except(_results.ReadyQueues), []);
     }
 
-    /// <param name="engine">The engine to compare with the model.</param>
     /// <param name="view">What to compare of each message.</param>
     private void CompareState(QueueEngine engine, Func<ModelMessage, ModelMessage> view)
     {
@@ -240,7 +235,7 @@ internal sealed class Comparison
         }
     }
 
-    /// <summary>The model does not say when a key is forgotten to make room.</summary>
+    /// <summary>The model does not predict when a key is evicted.</summary>
     private static RequestResult WithoutRetry(RequestResult result) => result with { RetryAfterMs = 0 };
 
     private static RequestResult WithoutEntry(RequestResult result) => WithoutRetry(

@@ -6,10 +6,7 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Model;
 
-/// <summary>
-/// Random histories found these differences, which were then shortened. Each entry is compared with
-/// the model.
-/// </summary>
+/// <summary>Random histories found these differences, which were then shortened. Each entry is compared with the model.</summary>
 public sealed class FoundHistoryTests
 {
     private static readonly QueueName Name = QueueName.Of("a");
@@ -65,7 +62,7 @@ public sealed class FoundHistoryTests
     }
 
     /// <summary>
-    /// A key remembers 15 bits of its request, so a client can find two requests that look equal.
+    /// The engine stores a 15-bit hash of a request with its key, so a client can find two requests that collide.
     /// </summary>
     [Fact]
     public void The_result_of_a_take_is_never_that_of_a_settle_with_the_same_key()

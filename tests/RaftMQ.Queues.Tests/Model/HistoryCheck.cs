@@ -2,9 +2,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Tests.Model;
 
-/// <summary>
-/// Runs the history of one seed, and shortens it if the engine and the model differ.
-/// </summary>
+/// <summary>Runs the history of one seed, and shortens it if the engine and the model differ.</summary>
 internal sealed class HistoryCheck(int seed)
 {
     private const int StepsPerHistory = 60;
@@ -18,7 +16,7 @@ internal sealed class HistoryCheck(int seed)
 
     public int Requests => Steps.Sum(step => step.Requests.Length);
 
-    /// <summary>Makes and applies the history, and then lets time do all that is due.</summary>
+    /// <summary>Generates and applies the history, and then advances time until nothing is due.</summary>
     public void Run(Reached reached)
     {
         var comparison = new Comparison();
@@ -81,7 +79,7 @@ internal sealed class HistoryCheck(int seed)
         }
     }
 
-    /// <summary>Keeps a shorter history if it shows a difference, too.</summary>
+    /// <summary>Keeps a shorter history if that history also shows a difference.</summary>
     private bool Try(List<HistoryStep> steps)
     {
         if (steps.Exists(step => step.Requests.Length == 0))
@@ -101,9 +99,7 @@ internal sealed class HistoryCheck(int seed)
         return difference is not null;
     }
 
-    /// <summary>
-    /// Applies a step. In some places it also captures the state, or restores what was captured.
-    /// </summary>
+    /// <summary>Applies a step. In some places it also captures the state, or restores what was captured.</summary>
     private ModelResults? Apply(Comparison comparison, HistoryStep step, int place)
     {
         ModelResults? results = comparison.Apply(step);

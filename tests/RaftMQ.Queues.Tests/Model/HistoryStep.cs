@@ -6,18 +6,19 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>One entry of a history.</summary>
-/// <param name="WaitMs">How much log time passes before it.</param>
-/// <param name="Run">The run that sends it; 0 for an entry that belongs to none.</param>
-/// <param name="Offset">0 for the next batch of its run; a repeated batch has less, and one whose
-/// predecessor was lost has more.</param>
-/// <param name="Requests">Its requests, encoded.</param>
+/// <param name="WaitMs">The log time that passes before the entry.</param>
+/// <param name="Run">The run that sends the entry; 0 for none.</param>
+/// <param name="Offset">
+/// 0 for the next batch of the run, negative for a repeated batch, positive if the previous batch was lost.
+/// </param>
+/// <param name="Requests">The encoded requests.</param>
 internal sealed record HistoryStep(long WaitMs, uint Run, long Offset, byte[][] Requests)
 {
     /// <summary>An entry of run 0.</summary>
     public static HistoryStep Alone<T>(in T operation, long waitMs = 0)
         where T : IOperation => new(waitMs, 0, 0, [Request.Encode(operation)]);
 
-    /// <summary>The payload of its entry.</summary>
+    /// <summary>The payload of the entry.</summary>
     public static byte[] Pack(BatchWriter writer, IEnumerable<byte[]> requests, uint run, ulong number)
     {
         foreach (byte[] request in requests)

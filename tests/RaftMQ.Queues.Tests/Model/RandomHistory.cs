@@ -5,8 +5,7 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>
-/// Makes a history from a seed, one entry after the other. It looks at the model to find receipts
-/// and consumers that exist.
+/// Makes a history from a seed, one entry after the other. It looks at the model to find receipts and consumers that exist.
 /// </summary>
 internal sealed class RandomHistory
 {
@@ -28,9 +27,7 @@ internal sealed class RandomHistory
         };
     }
 
-    /// <summary>
-    /// The next entry. A batch may be lost, repeated, or overtaken by the next one.
-    /// </summary>
+    /// <summary>The next entry. A batch may be lost, repeated, or overtaken by the next one.</summary>
     public HistoryStep Next(bool isTimeDue)
     {
         _requests.RememberReceipts();
@@ -102,7 +99,7 @@ internal sealed class RandomHistory
         switch (_random.Next(20))
         {
             case 0:
-                // The batch after this one comes first, and once more in its turn.
+                // The next batch arrives early, and then again in the right order.
                 HistoryStep following = step with { WaitMs = 0, Requests = [_requests.Next(run)] };
                 _planned.Enqueue(following with { Offset = 1 });
                 _planned.Enqueue(step);

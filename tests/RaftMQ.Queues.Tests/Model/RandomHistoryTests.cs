@@ -26,9 +26,7 @@ public sealed class RandomHistoryTests
         run.Difference.ShouldBeNull();
     }
 
-    /// <summary>
-    /// Fails with the shortest history of the first seeds that show a difference.
-    /// </summary>
+    /// <summary>Fails with the shortest history of the first seeds that show a difference.</summary>
     private static void Compare(int count)
     {
         var reached = new Reached();

@@ -18,9 +18,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     /// <summary>Whether limits are reached soon.</summary>
     public bool HasSmallLimits { get; init; }
 
-    /// <summary>
-    /// Few histories have queues of several pages, because the model is slow with them.
-    /// </summary>
+    /// <summary>Few histories have queues of several pages, because the model is slow with them.</summary>
     public bool HasLongQueues { get; init; }
 
     /// <summary>Keeps the receipts of the last entry, to settle them late.</summary>
@@ -71,7 +69,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MaxWorkPerEntry = random.OneIn(3) ? random.Next(1, 400) : 1_000_000,
     };
 
-    /// <summary>Headers for the dead letters that wait for them, and for some that do not; null if none waits.</summary>
+    /// <summary>Headers for the dead letters that wait for headers, and for some others; null if no dead letter waits.</summary>
     public RouteDeadLetters? NextHeaders() => !model.Queues.Exists(queue => queue.NextDeadLetterMs == long.MaxValue) ? null : new(
     [
         .. model.Queues.SelectMany(
@@ -217,9 +215,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         SkipsDeletedQueues = random.OneIn(2),
     };
 
-    /// <summary>
-    /// Parked messages return to their places, or dead letters to the queues they came from.
-    /// </summary>
+    /// <summary>Parked messages return to their places, or dead letters to the queues they came from.</summary>
     private RedriveQueue NextRedrive(QueueName queue, uint session)
     {
         bool toSource = random.OneIn(2);

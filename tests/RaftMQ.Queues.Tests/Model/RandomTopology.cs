@@ -7,8 +7,8 @@ using RaftMQ.Queues.Tests.Settings;
 namespace RaftMQ.Queues.Tests.Model;
 
 /// <summary>
-/// Makes names, settings, exchanges, bindings and policies. There are few names, so that dead
-/// letters go in circles, and exchanges lead to each other.
+/// Generates names, settings, exchanges, bindings and policies. There are few names, so that dead letters and exchanges form
+/// cycles.
 /// </summary>
 internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine model)
 {
@@ -30,29 +30,25 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     /// <summary>For the flag of exchanges that is only compared.</summary>
     private readonly Random _labels = new(seed);
 
-    /// <summary>
-    /// Each history uses some of the features. So those that it uses meet each other more often.
-    /// </summary>
+    /// <summary>Each history uses only some features, so that these features interact more often.</summary>
     public bool HasExchanges { get; } = seed % 3 != 0;
 
     public bool HasDeadLetters { get; } = seed / 3 % 3 != 0;
 
-    /// <summary>
-    /// Whether each queue sends its dead letters to the next one, and messages die often.
-    /// </summary>
+    /// <summary>Whether each queue sends its dead letters to the next queue, and messages are often dead-lettered.</summary>
     public bool HasCircle { get; } = seed / 3 % 3 == 1;
 
     public bool HasPolicies { get; } = seed / 9 % 3 == 0;
 
     public bool HasVirtualHosts { get; } = seed / 27 % 5 == 0;
 
-    /// <summary>Whether queues have the types of RabbitMQ, and the settings in which those differ.</summary>
+    /// <summary>Whether queues have the types of RabbitMQ, and the settings in which these types differ.</summary>
     public bool HasTypes { get; } = seed % 7 < 4;
 
     /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
     private bool HasBroadcast => seed % 7 == 0;
 
-    /// <summary>Mostly 0, and sometimes one that does not exist.</summary>
+    /// <summary>Mostly 0, and sometimes a virtual host that does not exist.</summary>
     public uint NextVirtualHost() =>
         random.OneIn(200) ? 99U : HasVirtualHosts && random.OneIn(3) ? random.Pick(model.Exchanges.VirtualHosts).Id : 0;
 
@@ -92,7 +88,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         : new DeleteVirtualHost(Utf8Text.Of(random.Pick("h", "h", "i", "/"))) { IfEmpty = random.OneIn(2) };
 
     /// <summary>
-    /// Settings that fit the seed, so that most declarations of a queue are equal.
+    /// Settings that mostly depend only on the seed and the name, so that most declarations of a queue are equal.
     /// </summary>
     public QueueSettings NextSettings(QueueName queue)
     {
@@ -245,8 +241,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     ]);
 
     /// <summary>
-    /// Fields with different names and types. Many have the value 1, and some are equal only by
-    /// value.
+    /// Fields with different names and types. Many have the value 1, and some have equal values of different types.
     /// </summary>
     private byte[] Fields(int count) => [.. Enumerable.Range(0, count).SelectMany(i =>
     {

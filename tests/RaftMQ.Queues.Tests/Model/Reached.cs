@@ -5,17 +5,14 @@ using RaftMQ.Queues.Tests.Rules;
 
 namespace RaftMQ.Queues.Tests.Model;
 
-/// <summary>
-/// Counts what random histories lead to. A rule that they never reach is not tested.
-/// </summary>
+/// <summary>Counts the situations that random histories reach. A rule that no history reaches is not tested.</summary>
 internal sealed class Reached
 {
     public const string KeyCollision = "key collision";
     private const int MessagesOfOnePage = 64;
 
     /// <summary>
-    /// A thousand operations lead there; see <see cref="RareHistoryTests"/> and
-    /// <see cref="LargeTransactionTests"/>.
+    /// These refusals need a thousand operations; see <see cref="RareHistoryTests"/> and <see cref="LargeTransactionTests"/>.
     /// </summary>
     private static readonly Refusal[] TestedAlone =
         [Refusal.TooManyVirtualHosts, Refusal.TooManyReceipts, Refusal.TooManyRoutedMessages];
@@ -32,7 +29,7 @@ internal sealed class Reached
     private static Refusal[] RefusalsOfUsers =>
         [Refusal.NoSuchUser, Refusal.UserExists, Refusal.NoSuchToken, Refusal.TooManyAccounts];
 
-    /// <summary>What should have happened, and has not.</summary>
+    /// <summary>The required situations that were not reached.</summary>
     public IEnumerable<string> Missing() => Required.Except(Counts.Keys);
 
     public static IReadOnlyList<string> Required { get; } =

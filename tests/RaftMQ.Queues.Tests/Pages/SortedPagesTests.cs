@@ -3,8 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.Tests.Pages;
 
 /// <summary>
-/// Random changes against a <see cref="SortedDictionary{TKey,TValue}"/>, with captures that are
-/// read while the collection changes.
+/// Random changes against a <see cref="SortedDictionary{TKey,TValue}"/>, with captures that are read while the collection
+/// changes.
 /// </summary>
 public sealed class SortedPagesTests
 {

@@ -28,9 +28,7 @@ public class MessagePropertiesTests
         read.ShouldBe(All);
     }
 
-    /// <summary>
-    /// The bytes that RabbitMQ.Client 7 sends for a content type and delivery mode 2.
-    /// </summary>
+    /// <summary>The bytes that RabbitMQ.Client 7 sends for a content type and delivery mode 2.</summary>
     [Fact]
     public void The_bytes_are_those_of_AMQP() =>
         Convert.ToHexString(new MessageProperties { ContentType = "a/b", DeliveryMode = 2 }.Encode()).ShouldBe("900003612F6202");

@@ -81,8 +81,7 @@ public sealed class AssignmentTests
         queue.Parked.ShouldBe(1);
         queue.Counters.Accepted.ShouldBe(9);
 
-        // A worker that crashes when it gets to message 0. What it has not settled by then counts a
-        // failure.
+        // A worker that crashes when it gets to message 0. Each message that is unsettled by then counts a failure.
         void Work(uint session)
         {
             for (Delivery[] work = [.. _engine.Results.Deliveries]; work.Length > 0; work = [.. _engine.Results.Deliveries])

@@ -154,7 +154,7 @@ public sealed class ConsumerRuleTests
             "a",
             new() { Type = type, SingleActiveConsumer = singleActive, AutoDelete = autoDelete, ExpiresUnusedMs = expiresMs });
 
-    /// <returns>The number of the consumer that gets the message.</returns>
+    /// <returns>The id of the consumer that gets the message.</returns>
     private uint Publish()
     {
         _engine.Publish("a", "m");

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
-/// <summary>What happens to messages that their queue gives up.</summary>
+/// <summary>What happens to dead-lettered messages.</summary>
 public sealed class DeadLettersTests
 {
     private readonly TestEngine _engine = new();
@@ -134,7 +134,7 @@ public sealed class DeadLettersTests
         _engine.BodyOf(_engine.Receive("work").Single().Message).ShouldBe("2");
     }
 
-    /// <summary>Interleaving 11: two queues that send each other what they cannot keep.</summary>
+    /// <summary>Interleaving 11: two queues that dead-letter to each other.</summary>
     [Theory]
     [InlineData(QueueOverflow.Reject)]
     [InlineData(QueueOverflow.DeadLetterOldest)]
@@ -263,7 +263,7 @@ public sealed class DeadLettersTests
         _engine.Queue("work").Ready.ShouldBe(2);
     }
 
-    /// <summary>Interleaving 9: the lease ended, and somebody else has the message.</summary>
+    /// <summary>Interleaving 9: the lease has expired, and another consumer has the message.</summary>
     [Fact]
     public void A_transaction_with_a_stale_receipt_publishes_nothing()
     {

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
-/// <summary>Batches of runs, and requests that come again.</summary>
+/// <summary>Batches of runs, and retried requests.</summary>
 public sealed class KeyedRequestsTests
 {
     private readonly TestEngine _engine = new();

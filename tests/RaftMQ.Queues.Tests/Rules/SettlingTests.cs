@@ -4,7 +4,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
-/// <summary>What happens to a message that was handed out, and to its receipt.</summary>
+/// <summary>What happens to a delivered message, and to its receipt.</summary>
 public sealed class SettlingTests
 {
     private const long Lease = 30_000;

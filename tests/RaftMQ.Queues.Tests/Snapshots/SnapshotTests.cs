@@ -5,10 +5,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Queues.Tests.Snapshots;
 
-/// <summary>
-/// Snapshots of the engine. That they restore all state is checked after each entry of all other
-/// tests.
-/// </summary>
+/// <summary>Snapshots of the engine. All other tests check after each entry that a snapshot restores the whole state.</summary>
 public sealed class SnapshotTests
 {
     private const int Messages = 20_000;

@@ -9,9 +9,7 @@ using RaftMQ.Replica.Tests.Batches;
 
 namespace RaftMQ.Replica.Tests.Apply;
 
-/// <summary>
-/// Committed entries on their way to the state machine, without the rest of the replica.
-/// </summary>
+/// <summary>Committed entries on their way to the state machine, without the rest of the replica.</summary>
 public sealed class ApplierTests
 {
     private static readonly byte[][] Commands =

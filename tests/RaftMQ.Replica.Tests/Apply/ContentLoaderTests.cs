@@ -10,7 +10,7 @@ using RaftMQ.Replica.Tests.Batches;
 
 namespace RaftMQ.Replica.Tests.Apply;
 
-/// <summary>How the messages of takes are read, without the rest of the replica.</summary>
+/// <summary>How the payloads of received messages are loaded, without the rest of the replica.</summary>
 public sealed class ContentLoaderTests
 {
     private readonly SingleNode _node = new();

@@ -6,8 +6,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Tests.Batches;
 
 /// <summary>
-/// Some nodes and one log, without Raft. Whatever Raft allows happens at random: messages are lost
-/// or arrive twice, a new leader lacks entries that were not committed, processes end.
+/// Some nodes and one log, without Raft. Whatever Raft allows happens at random: messages are lost or arrive twice, a new leader
+/// lacks entries that were not committed, processes end.
 /// </summary>
 internal sealed class BatchCluster
 {

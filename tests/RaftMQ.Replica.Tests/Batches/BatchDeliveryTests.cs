@@ -3,8 +3,7 @@ using System.Globalization;
 namespace RaftMQ.Replica.Tests.Batches;
 
 /// <summary>
-/// Every request takes effect once, and the requests of a node do so in their order, whatever
-/// happens to messages, leaders and processes.
+/// Every request takes effect once and in the order of its node, whatever happens to messages, leaders and processes.
 /// </summary>
 public sealed class BatchDeliveryTests
 {

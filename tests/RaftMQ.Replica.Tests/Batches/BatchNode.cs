@@ -73,7 +73,7 @@ internal sealed class BatchNode
     }
 
     /// <summary>Applies the next committed entry.</summary>
-    /// <returns>Whether there was one.</returns>
+    /// <returns>Whether there was an entry to apply.</returns>
     public bool ApplyNext()
     {
         if (!_cluster.TryGetCommitted(Applied, out byte[] entry))
@@ -98,7 +98,7 @@ internal sealed class BatchNode
         return true;
     }
 
-    /// <summary>The process ends, and another one begins. It has the same state.</summary>
+    /// <summary>Restarts the process with the same state.</summary>
     public void Restart()
     {
         Unknown.UnionWith(Sender.Sent.Select(request => request.Name));

@@ -8,8 +8,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Batches;
 
 /// <summary>
-/// A node sends its batches until it has applied them. So each request takes effect once, whatever
-/// happens to messages, leaders and processes.
+/// A node sends its batches until it has applied them. So each request takes effect once, whatever happens to messages, leaders
+/// and processes.
 /// </summary>
 public sealed class LostBatchTests
 {
@@ -253,7 +253,7 @@ public sealed class LostBatchTests
         return cluster;
     }
 
-    /// <summary>Sends a publish of a node that does not arrive.</summary>
+    /// <summary>Sends a publish from a node, and drops the batch.</summary>
     private static PendingOperation LoseBatch(TestCluster cluster, TestNode node)
     {
         cluster.Loss = 1;

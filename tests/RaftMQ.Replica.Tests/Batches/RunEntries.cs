@@ -11,7 +11,7 @@ internal sealed class RunEntries
 
     private ulong _last;
 
-    /// <summary>Opens the run. It is the first of these entries.</summary>
+    /// <summary>The first entry, which opens the run.</summary>
     public static byte[] Open { get; } = BatchWriter.Alone(new OpenRun(Node: 1, Former: 0, Nonce: 1));
 
     /// <summary>The next batch.</summary>

@@ -6,7 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Batches;
 
-/// <summary>A client that causes much work is slowed down and loses nothing, and the others overtake it.</summary>
+/// <summary>A client that causes much work is throttled and loses nothing. Other clients overtake that client.</summary>
 public sealed class SlowClientTests
 {
     private const int Subscribers = 20;

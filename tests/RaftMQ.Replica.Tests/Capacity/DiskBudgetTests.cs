@@ -7,10 +7,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Capacity;
 
-/// <summary>
-/// Publishes are refused beyond the disk budget, before they are in a batch. A refusal
-/// names the limit.
-/// </summary>
+/// <summary>Publishes are refused beyond the disk budget, before they are in a batch. A refusal names the limit.</summary>
 public sealed class DiskBudgetTests
 {
 
@@ -140,8 +137,7 @@ public sealed class DiskBudgetTests
     [InlineData(30, true)]
     public void A_disk_full_of_small_messages_is_freed_by_consuming_them_one_by_one(int segments, bool restarts)
     {
-        // A pop that is synced alone needs more log than the message that it frees. The snapshot is
-        // larger than a segment.
+        // A pop that is synced alone needs more log than the message that it frees. The snapshot is larger than a segment.
         var cluster = new TestCluster(seed: 12, nodes: 1);
         TestNode node = cluster[1];
         node.Disk.CapacityBytes = segments * TestNode.WalOptions.SegmentBytes;
@@ -184,7 +180,7 @@ public sealed class DiskBudgetTests
         cluster.Until(() => IsDone(cluster, PublishOrder));
     }
 
-    /// <summary>Consumes all messages of node 1. It may restart four times meanwhile.</summary>
+    /// <summary>Consumes all messages of node 1. The node may restart four times meanwhile.</summary>
     private static void PopOneByOne(TestCluster cluster, int messages, bool restarts)
     {
         for (int popped = 0; popped < messages; popped++)

@@ -11,9 +11,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Capacity;
 
-/// <summary>
-/// On a full disk, writes wait until there is space again. Nothing is half done.
-/// </summary>
+/// <summary>On a full disk, writes wait until there is space again. Nothing is half done.</summary>
 public sealed class FullDiskTests
 {
     private const int SegmentBytes = 32 * 1024;
@@ -208,7 +206,7 @@ public sealed class FullDiskTests
         full.Replica.Machine.StateHash.ShouldBe(leader.Replica.Machine.StateHash);
     }
 
-    /// <summary>The majority may need it.</summary>
+    /// <summary>The majority may need this follower.</summary>
     [Fact]
     public void A_follower_with_an_exhausted_disk_acknowledges_and_applies_the_entries_that_it_has()
     {
@@ -220,8 +218,8 @@ public sealed class FullDiskTests
         cluster.Do(leader.Id, Ask.Create("orders"));
         cluster.Pass(10);
 
-        // The acknowledgement is lost. The disk is full when the entry is sent again, together with
-        // one that the follower does not have.
+        // The acknowledgement is lost. The disk is full when the entry is sent again, together with an entry that the follower
+        // does not have.
         full.DiskIsHeld = true;
         PendingOperation published = cluster.Submit(leader.Id, Ask.Publish("orders", "stored, not acknowledged"u8));
         cluster.Settle();

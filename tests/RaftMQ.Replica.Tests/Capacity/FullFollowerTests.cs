@@ -5,9 +5,7 @@ using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Replica.Tests.Capacity;
 
-/// <summary>
-/// A follower applies what a majority has stored, even if its own disk has no space for it.
-/// </summary>
+/// <summary>A follower applies what a majority has stored, even if its own disk has no space for it.</summary>
 public sealed class FullFollowerTests
 {
     private const int Messages = 100;

@@ -5,7 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Disk;
 
-/// <summary>What the worker that writes the log tells the other one and the replica.</summary>
+/// <summary>What the log worker reports to the other disk worker and to the replica.</summary>
 public sealed class LogWorkerTests
 {
     private readonly SimulatedDisk _files = new(1);

@@ -13,9 +13,7 @@ public sealed class FormationTests
 {
     private static readonly QueueRequest CreateOrders = Ask.Create("orders");
 
-    /// <summary>
-    /// A peer that hears from it would not send it the entry again after a crash.
-    /// </summary>
+    /// <summary>A peer that has heard from the server would not send the entry again after a crash of the server.</summary>
     [Fact]
     public void A_server_sends_nothing_as_a_member_before_the_first_entry_is_durable()
     {
@@ -225,10 +223,7 @@ public sealed class FormationTests
         cluster[3].Replica.Identity.Cluster.ShouldBe(cluster[1].Replica.Identity.Cluster);
     }
 
-    /// <summary>
-    /// Nodes 1, 4 and 5 see each other, and so do 2, 3 and 5. Node 5 joins only one of the
-    /// clusters.
-    /// </summary>
+    /// <summary>Nodes 1, 4 and 5 see each other, and so do 2, 3 and 5. Node 5 joins only one of the clusters.</summary>
     [Fact]
     public void By_the_assignments_rule_two_majorities_that_share_a_member_commit_only_one_cluster()
     {
@@ -249,8 +244,7 @@ public sealed class FormationTests
     }
 
     /// <summary>
-    /// Two of four members lost their data. The others cannot commit, but their log contains only
-    /// the first entry.
+    /// Two of four members lost their data. The others cannot commit, but their log contains only the first entry.
     /// </summary>
     [Fact]
     public void By_the_assignments_rule_a_cluster_without_data_and_without_a_majority_is_created_again()
@@ -293,9 +287,7 @@ public sealed class FormationTests
         cluster[2].Reports.ShouldContain(WaitingFor(1));
     }
 
-    /// <summary>
-    /// A member that has not got the first log entry yet has no data, like one that lost its disk.
-    /// </summary>
+    /// <summary>A member that has not received the first log entry yet has no data, like a member that lost its disk.</summary>
     [Fact]
     public void Two_members_without_data_create_no_cluster_beside_the_third()
     {
@@ -435,7 +427,7 @@ public sealed class FormationTests
         cluster.StartAll();
         cluster.Until(() => cluster[1].Replica.Identity.Cluster.IsSet);
 
-        // It is unreachable before its first entry is durable, so it cannot send it to the others.
+        // Node 1 is isolated before its first entry is durable, so the others cannot get the entry.
         cluster.Isolate(1);
         cluster[1].DiskIsHeld = false;
         cluster.Pass(10);
@@ -528,8 +520,8 @@ public sealed class FormationTests
     }
 
     /// <summary>
-    /// A wiped node has begun to catch up when somebody restores yesterday's copy of its folder.
-    /// The configuration still names the old incarnation.
+    /// A wiped node has begun to catch up when somebody restores yesterday's copy of its folder. The configuration still names
+    /// the old incarnation.
     /// </summary>
     [Fact]
     public void A_folder_restored_from_a_copy_takes_no_part_although_another_incarnation_of_its_node_has_spoken_since()

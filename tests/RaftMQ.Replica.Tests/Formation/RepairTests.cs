@@ -11,8 +11,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Tests.Formation;
 
 /// <summary>
-/// A node whose damaged folder was set aside gets its data from the others, or waits for them. It
-/// never helps to create a new, empty cluster.
+/// A node whose damaged folder was set aside gets its data from the others, or waits for them. It never helps to create a new,
+/// empty cluster.
 /// </summary>
 public sealed class RepairTests
 {
@@ -128,7 +128,7 @@ public sealed class RepairTests
     [Fact]
     public void A_damaged_node_does_not_join_a_new_cluster_of_wiped_nodes()
     {
-        // Node 1 creates a cluster with a majority: otherwise there would be none to refuse.
+        // Node 1 creates a cluster with a majority. Otherwise there would be no cluster to refuse.
         int configured = 0;
         var cluster = new TestCluster(seed: 4, nodes: 3, options =>
             options with

@@ -26,8 +26,8 @@ public sealed class CatchUpTests
         away.Replica.IsCaughtUp.ShouldBeFalse("it has heard nobody");
         away.DiskIsHeld = true;
 
-        // Its disk is held, so it acknowledges nothing. The leader sends only the entries that fit
-        // into its window.
+        // The disk of the follower is held, so the follower acknowledges nothing. The leader sends only the entries that fit into
+        // its window.
         cluster.Until(() => away.Replica.AppliedIndex > LogIndex.Zero);
         cluster.Pass(20);
         away.Replica.AppliedIndex.ShouldBeLessThan(leader.Replica.Core.CommitIndex);
@@ -175,9 +175,7 @@ public sealed class CatchUpTests
         cluster.StartAndElect().Replica.IsCaughtUp.ShouldBeTrue();
     }
 
-    /// <summary>
-    /// Three replicas, of which a follower lacks the last 300 messages: it is down, or cut off.
-    /// </summary>
+    /// <summary>Three replicas, of which a follower lacks the last 300 messages: it is down, or cut off.</summary>
     private static TestCluster WithOneAway(
         int seed,
         Func<ReplicaOptions, ReplicaOptions> configure,

@@ -10,8 +10,8 @@ using RaftMQ.Storage;
 namespace RaftMQ.Replica.Tests.Members;
 
 /// <summary>
-/// The cluster version is raised when every member supports a newer one. A program refuses a
-/// version that it does not support (docs/decisions/0014).
+/// The cluster version is raised when every member supports a newer version. A program refuses a version that it does not support
+/// (docs/decisions/0014).
 /// </summary>
 public sealed class ClusterVersionTests
 {
@@ -300,9 +300,7 @@ public sealed class ClusterVersionTests
         BootstrapEntry.Decode(state.Metadata.Configurations.ShouldHaveSingleItem().Payload).Members.Version.ShouldBe(2);
     }
 
-    /// <summary>
-    /// The receiver syncs each piece. One piece per message would cost one sync per message.
-    /// </summary>
+    /// <summary>The receiver syncs each piece. One piece per message would cost one sync per message.</summary>
     [Fact]
     public void A_recovery_comes_in_few_pieces_however_many_messages_there_are()
     {

@@ -5,9 +5,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Tests.Members;
 
-/// <summary>
-/// Members are added, removed, replaced and moved while messages are published (thesis chapter 4).
-/// </summary>
+/// <summary>Members are added, removed, replaced and moved while messages are published (thesis chapter 4).</summary>
 public sealed class MembershipChangeTests
 {
     [Theory]
@@ -37,8 +35,8 @@ public sealed class MembershipChangeTests
             cluster.Until(() => cluster[id].Reports.OfType<NodeRemoved>().Any());
             PendingOperation asked = cluster.Submit(id, Ask.Pop("orders"));
 
-            // On a removed node, requests do not wait for a leader. A removed leader refuses them
-            // after an election timeout at the latest.
+            // On a removed node, requests do not wait for a leader. A removed leader refuses them after an election timeout at
+            // the latest.
             cluster.Until(() => asked.HasEnded, atMostTicks: 60);
             asked.Result.Outcome.ShouldBe(RequestOutcome.NoLeader);
             cluster[id].Kill();
@@ -335,10 +333,13 @@ public sealed class MembershipChangeTests
     }
 
     /// <summary>The node was added later, and all entries that named it were compacted.</summary>
-    /// <param name="atOnce">Whether all start at once, and none knows yet whether the last
-    /// configuration of its log is committed.</param>
-    /// <param name="wasThere">Whether it ran during its removal. Then its log has the new
-    /// configuration, but after a restart it does not know that this is committed.</param>
+    /// <param name="atOnce">
+    /// Whether all nodes start at once, so that no node knows yet whether its last configuration is committed.
+    /// </param>
+    /// <param name="wasThere">
+    /// Whether the node ran during its removal. Then its log has the new configuration, but after a restart the node does not
+    /// know that the configuration is committed.
+    /// </param>
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]

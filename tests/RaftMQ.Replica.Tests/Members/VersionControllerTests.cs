@@ -9,7 +9,7 @@ using RaftMQ.Replica.Snapshots;
 
 namespace RaftMQ.Replica.Tests.Members;
 
-/// <summary>When the cluster's version rises, and which nodes it keeps out.</summary>
+/// <summary>When the cluster version rises, and which nodes are then refused.</summary>
 public sealed class VersionControllerTests
 {
     private static readonly MemberAddition Addition = new(TestCluster.MemberOf(2));

@@ -4,10 +4,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Peers;
 
-/// <summary>
-/// A node starts with an address that differs from the one in the log. The node and its leader
-/// report that.
-/// </summary>
+/// <summary>A node starts with an address that differs from the one in the log. The node and its leader report that.</summary>
 public sealed class AddressChangeTests
 {
     private const string Elsewhere = "elsewhere:1";
@@ -37,8 +34,8 @@ public sealed class AddressChangeTests
     }
 
     /// <summary>
-    /// With a snapshot, the node knows at its start that its configuration is committed. It does
-    /// not know yet whether there is a newer one.
+    /// With a snapshot, the node knows at its start that its configuration is committed. The node does not know yet whether there
+    /// is a newer configuration.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -96,9 +93,7 @@ public sealed class AddressChangeTests
             new MemberAddressWrong(new NodeId(moved.Id), $"peer{moved.Id}:1", Elsewhere));
     }
 
-    /// <summary>
-    /// Creates three nodes. One has a new address in the log, but not in its configuration file.
-    /// </summary>
+    /// <summary>Creates three nodes. One has a new address in the log, but not in its configuration file.</summary>
     private static TestCluster WithOneMoved(int seed, out TestNode moved)
     {
         var cluster = new TestCluster(seed, nodes: 3, options => options with { SnapshotLogBytes = 64 * 1024 });

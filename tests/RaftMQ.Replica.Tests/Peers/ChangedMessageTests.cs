@@ -5,9 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Peers;
 
 /// <summary>
-/// Clusters work, crash and change their members, while fields of their messages are changed. No
-/// node may end, either at once or at its next start. The queues may be damaged, because Raft
-/// believes a plausible lie.
+/// Clusters work, crash and change their members, while fields of their messages are changed. No node may fail, either at once or
+/// at its next start. The queues may be damaged, because Raft trusts any plausible message.
 /// </summary>
 public sealed class ChangedMessageTests
 {

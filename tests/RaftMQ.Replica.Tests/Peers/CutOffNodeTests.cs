@@ -100,7 +100,7 @@ public sealed class CutOffNodeTests
     [Fact]
     public void A_leader_that_no_majority_has_confirmed_confirms_nothing()
     {
-        // The leader gets old answers of the others, so it does not step down.
+        // The leader gets old responses of the others, so it does not step down.
         TestCluster cluster = Started(nodes: 5);
         (TestNode leader, TestNode node) = (cluster.Leader!, cluster.Follower);
         bool IsOfMajority(ServerId server) => server.Node.Value != leader.Id && server.Node.Value != node.Id;
@@ -249,7 +249,7 @@ public sealed class CutOffNodeTests
     [Fact]
     public void A_node_whose_reports_arrive_but_that_answers_no_heartbeats_loses_its_run()
     {
-        // A learner does that if it cannot receive, because it never forgets its leader.
+        // A learner behaves like this if it cannot receive, because a learner never forgets its leader.
         TestCluster cluster = Started();
         TestNode node = cluster.Follower;
 
@@ -273,7 +273,7 @@ public sealed class CutOffNodeTests
         poll.Result.Outcome.ShouldBe(RequestOutcome.NoLeader);
     }
 
-    /// <summary>Every node has a run, and the time that it got at its start is over.</summary>
+    /// <summary>Every node has a run, and the grace period after its start is over.</summary>
     private static TestCluster Started(int nodes = 3, bool isIdle = false, int cutOffMs = CutOffMs)
     {
         var cluster = new TestCluster(seed: 31, nodes, options =>

@@ -8,7 +8,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Peers;
 
-/// <summary>A leader sends what Raft alone would accept, and what could end a node later.</summary>
+/// <summary>A leader sends entries that Raft alone would accept, but that could crash a node later.</summary>
 public sealed class EntryRulesTests
 {
     private readonly TestCluster _cluster =
@@ -27,7 +27,7 @@ public sealed class EntryRulesTests
 
     private RaftCore Core => _follower.Replica.Core;
 
-    /// <summary>A valid entry after the last one.</summary>
+    /// <summary>A valid entry after the last entry.</summary>
     private LogEntry Next => new(
         Core.Log.Last.Index.Next, Core.CurrentTerm, EntryKind.Command, Core.Log.LastTime, BatchWriter.Alone(new AdvanceTime()));
 

@@ -2,9 +2,7 @@ using RaftMQ.Replica.Events;
 
 namespace RaftMQ.Replica.Tests.Peers;
 
-/// <summary>
-/// A member that hangs keeps its links. Only its leader notices that it does not respond.
-/// </summary>
+/// <summary>A member that hangs keeps its links. Only its leader notices that it does not respond.</summary>
 public sealed class SilenceMonitorTests
 {
     [Fact]

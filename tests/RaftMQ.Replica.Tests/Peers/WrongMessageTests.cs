@@ -5,7 +5,7 @@ using RaftMQ.Replica.Peers;
 
 namespace RaftMQ.Replica.Tests.Peers;
 
-/// <summary>No message of a peer ends a replica, either at once or at its next start.</summary>
+/// <summary>No message of a peer crashes a replica, either at once or at its next start.</summary>
 public sealed class WrongMessageTests
 {
     private const int Seeds = 60;
@@ -106,7 +106,7 @@ public sealed class WrongMessageTests
         cluster.Pass(1 + (step % 5));
     }
 
-    /// <summary>A kind of message that a normal run rarely sends.</summary>
+    /// <summary>A kind of message that a healthy cluster rarely sends.</summary>
     private static PeerMessage RareMessage(TestCluster cluster)
     {
         (ServerId from, ServerId to) = (cluster[1].Replica.Identity.Server,

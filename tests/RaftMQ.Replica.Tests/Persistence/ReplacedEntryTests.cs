@@ -5,8 +5,8 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Tests.Persistence;
 
 /// <summary>
-/// A follower can lose an entry to one leader and get it back from the next (Figure 8), while its
-/// disk has done neither.
+/// One leader can truncate an entry of a follower and the next leader can send it again (Figure 8), before the disk of the
+/// follower has executed either step.
 /// </summary>
 public sealed class ReplacedEntryTests
 {

@@ -6,9 +6,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Tests.Persistence;
 
-/// <summary>
-/// A leader whose disk has stalled hands over to a server with a working disk (thesis §10.2.1).
-/// </summary>
+/// <summary>A leader whose disk has stalled hands over to a server with a working disk (thesis §10.2.1).</summary>
 public sealed class StalledDiskTests
 {
     [Fact]
@@ -29,8 +27,7 @@ public sealed class StalledDiskTests
     }
 
     /// <summary>
-    /// A follower needs entries that only the disk of the leader has. So nothing is committed, but
-    /// another server could lead.
+    /// A follower needs entries that only the disk of the leader has. So nothing is committed, but another server could lead.
     /// </summary>
     [Fact]
     public void A_leader_with_a_stalled_disk_hands_over_although_nothing_can_be_committed()
@@ -131,8 +128,8 @@ public sealed class StalledDiskTests
     }
 
     /// <summary>
-    /// It counts how long the others are ahead, not how long a write takes. Otherwise leadership
-    /// would change all the time.
+    /// The leader measures how long the others are ahead, not how long a write takes. Otherwise leadership would change all the
+    /// time.
     /// </summary>
     [Fact]
     public void A_leader_continues_if_all_disks_are_equally_slow()
@@ -145,8 +142,7 @@ public sealed class StalledDiskTests
     }
 
     /// <summary>
-    /// Publishes a message while every disk needs more than an election timeout, and that of the
-    /// leader a little more.
+    /// Publishes a message while every disk needs more than an election timeout, and that of the leader a little more.
     /// </summary>
     private static PendingOperation DoSlowly(TestCluster cluster, TestNode leader)
     {

@@ -5,7 +5,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Requests;
 
-/// <summary>The limits of messages and of log entries fit together.</summary>
+/// <summary>The size limits of messages and of log entries are consistent.</summary>
 public sealed class LargestRequestTests
 {
     [Fact]

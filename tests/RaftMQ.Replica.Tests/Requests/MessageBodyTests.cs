@@ -5,8 +5,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Requests;
 
 /// <summary>
-/// Messages stay in the log (docs/decisions/0005). A pop gets its message also when the entry left
-/// memory long ago.
+/// Messages stay in the log (docs/decisions/0005). A pop gets its message also when the entry left memory long ago.
 /// </summary>
 public sealed class MessageBodyTests
 {
@@ -146,9 +145,7 @@ public sealed class MessageBodyTests
         return cluster;
     }
 
-    /// <summary>
-    /// Starts a pop on node 1. It is committed and applied, but the disk has not read its body.
-    /// </summary>
+    /// <summary>Starts a pop on node 1. The pop is committed and applied, but the disk has not read the body.</summary>
     private static PendingOperation PopWhoseBodyIsHeld(TestCluster cluster)
     {
         cluster[1].DiskIsHeld = true;

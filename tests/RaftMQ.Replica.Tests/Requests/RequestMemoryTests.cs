@@ -33,9 +33,7 @@ public sealed class RequestMemoryTests
         return follower;
     }
 
-    /// <summary>
-    /// A method of its own, so that no local variable holds the request afterwards.
-    /// </summary>
+    /// <summary>A method of its own, so that no local variable holds the request afterwards.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference Finish<T>(Func<T> begin, Action<T> finish)
         where T : class

@@ -20,7 +20,7 @@ public sealed class ChangedSnapshotTests
     public void Many_snapshots_are_read_or_refused() =>
         Receive(int.Parse(Environment.GetEnvironmentVariable("RAFTMQ_INPUTS") ?? "1000000", CultureInfo.InvariantCulture));
 
-    /// <summary>Otherwise the node would end when a client takes that message.</summary>
+    /// <summary>Otherwise the node would crash when a client receives that message.</summary>
     [Fact]
     public void A_changed_state_with_the_right_hash_has_no_message_after_its_last_entry()
     {
@@ -89,7 +89,7 @@ public sealed class ChangedSnapshotTests
         }
     }
 
-    /// <summary>It has two queues, ready and held messages, and request keys.</summary>
+    /// <summary>A snapshot with two queues, ready and held messages, and idempotency keys.</summary>
     private static InstallSnapshot RealSnapshot()
     {
         var cluster = new TestCluster(seed: 26, nodes: 3, options => options with { SnapshotLogBytes = 500 });

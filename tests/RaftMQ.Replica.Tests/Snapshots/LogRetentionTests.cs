@@ -6,8 +6,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Snapshots;
 
 /// <summary>
-/// A leader keeps the log that a slow follower needs. If the follower received a snapshot instead,
-/// it could not tell its clients the results of their requests.
+/// A leader keeps the log that a slow follower needs. If the follower received a snapshot instead, it could not tell its clients
+/// the results of their requests.
 /// </summary>
 public sealed class LogRetentionTests
 {
@@ -85,9 +85,7 @@ public sealed class LogRetentionTests
         backup.Result.Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
-    /// <summary>
-    /// Creates three nodes that take snapshots often. The disk of one follower completes nothing.
-    /// </summary>
+    /// <summary>Creates three nodes that take snapshots often. The disk of one follower completes nothing.</summary>
     private static TestCluster WithSlowFollower(int seed, out TestNode leader, out TestNode slow, int snapshotLogBytes = 400_000)
     {
         var cluster = new TestCluster(seed, nodes: 3, options => options with

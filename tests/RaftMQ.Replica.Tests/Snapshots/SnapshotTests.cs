@@ -103,8 +103,8 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// Each write needs at least one page of the log. If only its records counted, the log could
-    /// grow to 2 MB before the next snapshot.
+    /// Each write needs at least one page of the log. If only its records counted, the log could grow to 2 MB before the next
+    /// snapshot.
     /// </summary>
     [Fact]
     public void Many_small_writes_cause_a_snapshot_too()
@@ -123,9 +123,7 @@ public sealed class SnapshotTests
         writes.ShouldBeGreaterThan(60, "25 would be enough if the pages were full");
     }
 
-    /// <summary>
-    /// Pops need little log. The snapshot is taken because of the consumed messages.
-    /// </summary>
+    /// <summary>Pops need little log. The snapshot is taken because of the consumed messages.</summary>
     [Fact]
     public void Disk_usage_shrinks_when_messages_are_consumed()
     {
@@ -246,8 +244,8 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// Older snapshots contain the messages that were consumed since, and the follower has no space
-    /// for them. The newest snapshot replaces its log.
+    /// Older snapshots contain the messages that were consumed since, and the follower has no space for them. The newest snapshot
+    /// replaces its log.
     /// </summary>
     [Fact]
     public void A_follower_with_an_exhausted_disk_catches_up_when_the_missing_messages_are_consumed()
@@ -315,8 +313,8 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// A follower applies entries that a majority has stored. One of its disk threads can release
-    /// them before the other one has reported them as durable.
+    /// A follower applies entries that a majority has stored. One disk thread can release the entries before the other disk
+    /// thread has reported them as durable.
     /// </summary>
     [Fact]
     public void Log_may_be_released_before_it_is_reported_as_durable()
@@ -362,8 +360,8 @@ public sealed class SnapshotTests
             cluster.Do(1, Ask.Publish("orders", new byte[10_000 + i]));
         }
 
-        // All messages are popped at once, and one body is read in each round. In each round there
-        // are new entries, so that a snapshot would be due.
+        // All messages are popped at once, and one body is read in each round. In each round there are new entries, so that a
+        // snapshot would be due.
         PendingOperation[] pops = [.. Enumerable.Range(0, 40).Select(_ => cluster.Submit(1, Ask.Pop("orders")))];
         for (int round = 0; round < 400 && !Array.TrueForAll(pops, pop => pop.HasEnded); round++)
         {
@@ -499,9 +497,7 @@ public sealed class SnapshotTests
         return cluster;
     }
 
-    /// <summary>
-    /// Creates a cluster with a hundred waiting messages of 10 kB. One node may have missed them.
-    /// </summary>
+    /// <summary>Creates a cluster with a hundred waiting messages of 10 kB. One node may have missed them.</summary>
     private static TestCluster WithLargeMessages(int seed, int nodes, uint? away = null, int snapshotLogBytes = 100_000)
     {
         var cluster = new TestCluster(
@@ -524,8 +520,7 @@ public sealed class SnapshotTests
     }
 
     /// <summary>
-    /// Pops all messages. Pops that arrive together share a page of the log, so that many fit into
-    /// the reserve of a full disk.
+    /// Pops all messages. Pops that arrive together share a page of the log, so that many fit into the reserve of a full disk.
     /// </summary>
     private static void PopLargeMessages(TestCluster cluster, int count = 100, int atOnce = 1, bool withKeys = false)
     {

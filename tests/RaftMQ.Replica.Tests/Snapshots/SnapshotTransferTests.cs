@@ -47,8 +47,8 @@ public sealed class SnapshotTransferTests
     }
 
     /// <summary>
-    /// Otherwise the state and the identity of the folder would belong to different clusters, and
-    /// the next start would refuse the folder.
+    /// Otherwise the state and the identity of the folder would belong to different clusters, and the next start would refuse the
+    /// folder.
     /// </summary>
     [Fact]
     public void A_snapshot_of_another_cluster_is_not_installed()
@@ -104,10 +104,7 @@ public sealed class SnapshotTransferTests
         cluster.Do(Behind, Ask.Publish("orders", "accepted"u8)).Reply.Refusal.ShouldBe(Refusal.None);
     }
 
-    /// <summary>
-    /// The snapshot does not contain results. With a key the request can be sent again to get its
-    /// result.
-    /// </summary>
+    /// <summary>The snapshot does not contain results. With a key the request can be sent again to get its result.</summary>
     [Fact]
     public void Only_requests_without_a_key_that_a_received_snapshot_contains_have_an_unknown_outcome()
     {
@@ -144,8 +141,7 @@ public sealed class SnapshotTransferTests
     }
 
     /// <summary>
-    /// The cluster has ended the run of the server, so the request waits for a new one. But then no
-    /// leader can be reached.
+    /// The cluster has ended the run of the server, so the request waits for a new run. But then no leader can be reached.
     /// </summary>
     [Fact]
     public void A_request_that_a_received_snapshot_may_contain_is_never_reported_as_not_done()
@@ -245,7 +241,9 @@ public sealed class SnapshotTransferTests
         inputs[^1].ShouldBeOfType<SnapshotPieceFailedInput>().Reason.ShouldContain("a message that cannot be in entry 4");
     }
 
-    /// <summary>The message before it in the same entry leaves too little space for it.</summary>
+    /// <summary>
+    /// A state with a message that does not fit into its entry, because the previous message leaves too little space.
+    /// </summary>
     private static QueueEngine WithMessageBeyondItsEntry()
     {
         const int Bytes = MessageContent.MaxBodyBytes;
@@ -419,9 +417,7 @@ public sealed class SnapshotTransferTests
         return ReplicaFolder.Open(disk, new NodeId(leader.Id), TestNode.WalOptions, drawId, null);
     }
 
-    /// <summary>
-    /// Creates a full disk, and a snapshot for it in one piece.
-    /// </summary>
+    /// <summary>Creates a full disk, and a snapshot for it in one piece.</summary>
     private static DiskWorkers FullDiskFor(out SnapshotPiece piece, out SimulatedDisk files, out ReplicaFolder folder)
     {
         ulong id = 77;
@@ -457,8 +453,8 @@ public sealed class SnapshotTransferTests
     }
 
     /// <summary>
-    /// Creates three replicas. The third misses 300 messages, of which 50 are popped, and their log
-    /// entries are deleted on the others.
+    /// Creates three replicas. The third misses 300 messages, of which 50 are popped, and their log entries are deleted on the
+    /// others.
     /// </summary>
     private static TestCluster WithOneBehind(int seed, int pieceBytes, Action<TestCluster>? before = null)
     {

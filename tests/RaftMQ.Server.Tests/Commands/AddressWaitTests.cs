@@ -5,9 +5,7 @@ using RaftMQ.Server.Tests.Configuration;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// A node whose addresses are not available when it starts, for example after a reboot.
-/// </summary>
+/// <summary>A node whose addresses are not available when it starts, for example after a reboot.</summary>
 public sealed class AddressWaitTests : NodeProcessTests
 {
     [CiFact]

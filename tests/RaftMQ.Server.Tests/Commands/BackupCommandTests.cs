@@ -5,10 +5,7 @@ using System.Text;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// What <c>raftmq backup</c> does when it fails: its messages, its timeout, and the files it
-/// leaves.
-/// </summary>
+/// <summary>What <c>raftmq backup</c> does when it fails: its messages, its timeout, and the files it leaves.</summary>
 public sealed class BackupCommandTests : IDisposable
 {
     private const string Nobody = "http://127.0.0.1:1";
@@ -102,7 +99,7 @@ public sealed class BackupCommandTests : IDisposable
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>Answers the requests on one connection and keeps the connection open.</summary>
+    /// <summary>Responds to the requests on one connection and keeps the connection open.</summary>
     private async Task RespondAsync(params string[] responses)
     {
         Socket caller = await _listener.AcceptSocketAsync(Cancelled);
@@ -113,9 +110,7 @@ public sealed class BackupCommandTests : IDisposable
         }
     }
 
-    /// <summary>
-    /// Closes each connection after the first bytes, as a peer port does when it receives HTTP.
-    /// </summary>
+    /// <summary>Closes each connection after the first bytes, as a peer port does when it receives HTTP.</summary>
     private async Task HangUpAsync()
     {
         while (true)

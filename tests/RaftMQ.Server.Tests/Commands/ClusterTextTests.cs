@@ -3,9 +3,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// The output of <c>raftmq cluster</c> about versions, delayed members and new members.
-/// </summary>
+/// <summary>The output of <c>raftmq cluster</c> about versions, delayed members and new members.</summary>
 public sealed class ClusterTextTests
 {
     [Theory]
@@ -125,8 +123,8 @@ public sealed class ClusterTextTests
     }
 
     /// <summary>
-    /// A suspended process keeps its connections. If it were shown as available, an operator might
-    /// stop another node and lose the majority.
+    /// A suspended process keeps its connections. If it were shown as available, an operator might stop another node and lose the
+    /// majority.
     /// </summary>
     [Fact]
     public void A_connected_member_without_answers_is_shown_with_the_duration()
@@ -220,8 +218,7 @@ public sealed class ClusterTextTests
     }
 
     /// <summary>
-    /// A node may receive the start of a snapshot again and again. The received bytes alone would
-    /// look like progress.
+    /// A node may receive the start of a snapshot again and again. The received bytes alone would look like progress.
     /// </summary>
     [Fact]
     public void A_member_with_a_full_disk_is_shown_as_full_while_it_answers()
@@ -284,8 +281,8 @@ public sealed class ClusterTextTests
     }
 
     /// <summary>
-    /// An uncommitted change can still be reverted by another leader. If it were reported as done,
-    /// an operator might delete a folder that is still needed.
+    /// An uncommitted change can still be reverted by another leader. If it were reported as done, an operator might delete a
+    /// folder that is still needed.
     /// </summary>
     [Theory]
     [InlineData(false, true, null)]

@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>The question before messages are lost.</summary>
+/// <summary>The confirmation prompt of commands that delete messages.</summary>
 public sealed class ConfirmationTests
 {
     private const string Loss = "the queue jobs and its 3 messages will be deleted";

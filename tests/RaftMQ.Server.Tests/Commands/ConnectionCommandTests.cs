@@ -1,6 +1,6 @@
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary><c>raftmq connection</c> against prepared answers.</summary>
+/// <summary><c>raftmq connection</c> against prepared responses.</summary>
 public sealed class ConnectionCommandTests
 {
     private const string Unknown = """{"title":"The outcome is unknown","status":504,"code":"outcome-unknown"}""";

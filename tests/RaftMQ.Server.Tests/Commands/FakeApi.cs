@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>A node that gives prepared answers and records the requests.</summary>
+/// <summary>A node that sends prepared responses and records the requests.</summary>
 internal sealed class FakeApi : IDisposable
 {
     private readonly HttpListener _listener = new();
@@ -30,7 +30,7 @@ internal sealed class FakeApi : IDisposable
     /// <summary>The <c>Authorization</c> of each request.</summary>
     public ConcurrentQueue<string?> Logins { get; } = new();
 
-    /// <summary>Prepares an answer. The last one of a request is repeated.</summary>
+    /// <summary>Prepares a response. The last response for a request is repeated.</summary>
     public FakeApi On(string request, string json, int status = 200)
     {
         _responses.GetOrAdd(request, _ => new()).Enqueue((status, json));

@@ -65,7 +65,7 @@ public sealed class FileModeTests : NodeProcessTests
             .Select(entry => $"{entry.FullName}: {entry.UnixFileMode}").ShouldBeEmpty();
     }
 
-    /// <summary>The folder is also the temporary folder, without the sockets of .NET.</summary>
+    /// <summary>The folder is also TMPDIR. The diagnostics of .NET are off, because they would create sockets there.</summary>
     private Process StartIn(string folder, string arguments) => StartProgram(
         "sh", "-c", $"umask 000; cd \"$1\"; export TMPDIR=\"$1\" DOTNET_EnableDiagnostics=0; exec \"$0\" {arguments} >/dev/null",
         ProgramPath, folder);

@@ -4,10 +4,7 @@ using RaftMQ.Server.Tests.Configuration;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// A data folder with files that the user of the node cannot open, for example after one start as
-/// root.
-/// </summary>
+/// <summary>A data folder with files that the user of the node cannot open, for example after one start as root.</summary>
 [UnsupportedOSPlatform("windows")]
 public sealed class FolderOwnerTests : NodeProcessTests
 {
@@ -44,9 +41,7 @@ public sealed class FolderOwnerTests : NodeProcessTests
             .ShouldEndWith($"install -d -o {Environment.UserName} -m 700 {Path.Combine(file.Folder, "data")}");
     }
 
-    /// <summary>
-    /// Drops all capabilities (capabilities(7)), because file modes do not restrict root.
-    /// </summary>
+    /// <summary>Drops all capabilities (capabilities(7)), because file modes do not restrict root.</summary>
     private Process StartWithoutPrivileges(params string[] arguments)
     {
         if (!Environment.IsPrivilegedProcess)

@@ -2,9 +2,7 @@ using System.Diagnostics;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// <c>raftmq publish</c>, <c>receive</c> and <c>peek</c>: what they send, write and accept.
-/// </summary>
+/// <summary><c>raftmq publish</c>, <c>receive</c> and <c>peek</c>: what they send, write and accept.</summary>
 public sealed class MessageCommandTests
 {
     private const string Receive = "POST /v1/queues/jobs/receive";

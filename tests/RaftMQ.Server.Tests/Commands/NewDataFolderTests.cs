@@ -3,10 +3,7 @@ using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// The folders that <c>raftmq restore</c> and <c>raftmq recover</c> create, and the sources that
-/// they refuse.
-/// </summary>
+/// <summary>The folders that <c>raftmq restore</c> and <c>raftmq recover</c> create, and the sources that they refuse.</summary>
 public sealed class NewDataFolderTests : IDisposable
 {
     private readonly NodeFolder _old = new();

@@ -5,10 +5,7 @@ using RaftMQ.Server.Tests.Configuration;
 
 namespace RaftMQ.Server.Tests.Commands;
 
-/// <summary>
-/// Tests that run one node in a separate process. The processes and their files are removed after
-/// each test.
-/// </summary>
+/// <summary>Tests that run one node in a separate process. The processes and their files are removed after each test.</summary>
 public abstract class NodeProcessTests : IAsyncLifetime
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -83,7 +80,7 @@ public abstract class NodeProcessTests : IAsyncLifetime
             }
             catch (HttpRequestException)
             {
-                // Its port is not open yet.
+                // The port of the node is not open yet.
             }
 
             Stopwatch.GetElapsedTime(began).ShouldBeLessThan(Limit, "no leader");

@@ -56,8 +56,7 @@ public sealed class NodeSignalTests : NodeProcessTests
     [CiFact]
     public async Task A_node_in_the_background_ignores_interrupts()
     {
-        // A shell without job control starts background commands with SIGINT ignored (POSIX,
-        // "Asynchronous Lists").
+        // A shell without job control starts background commands with SIGINT ignored (POSIX, "Asynchronous Lists").
         string program = ProgramUnderTest.Executable;
         Process node = StartProgram("/bin/sh", "-c", $"trap '' INT; exec {program} serve --config {ServeFile().Path}");
         await UntilLeader();

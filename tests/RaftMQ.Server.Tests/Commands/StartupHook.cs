@@ -1,8 +1,8 @@
 #pragma warning disable CA1050 // .NET looks for a type of this name outside of all namespaces.
 
 /// <summary>
-/// Runs in a process of the program before its own code, if the environment requests it. It throws
-/// an unhandled exception as soon as a file exists.
+/// Runs in a process of the program before its own code, if the environment requests it. It throws an unhandled exception as soon
+/// as a file exists.
 /// </summary>
 internal static class StartupHook
 {

@@ -2,9 +2,7 @@ using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Tests.Configuration;
 
-/// <summary>
-/// The configuration file of the course assignment, in the variants that students use.
-/// </summary>
+/// <summary>The configuration file of the course assignment, in the variants that students use.</summary>
 public sealed class ClassroomConfigurationTests
 {
     [Theory]

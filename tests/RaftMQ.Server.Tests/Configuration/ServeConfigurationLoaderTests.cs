@@ -25,8 +25,7 @@ internal sealed class ConfigurationFile : IDisposable
 }
 
 /// <summary>
-/// The configuration file of <c>raftmq serve</c>. An error message contains the location, the
-/// reason and the correction.
+/// The configuration file of <c>raftmq serve</c>. An error message contains the location, the reason and the correction.
 /// </summary>
 public sealed class ServeConfigurationLoaderTests
 {

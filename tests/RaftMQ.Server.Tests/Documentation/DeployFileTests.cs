@@ -9,8 +9,7 @@ using YamlDotNet.Serialization;
 namespace RaftMQ.Server.Tests.Documentation;
 
 /// <summary>
-/// The program accepts the commands and configurations in <c>deploy/</c>, and they fit the folders,
-/// names and ports around them.
+/// The program accepts the commands and configurations in <c>deploy/</c>, and they match the folders, names and ports there.
 /// </summary>
 public sealed class DeployFileTests
 {

@@ -67,7 +67,7 @@ public sealed class OpenApiTests : IAsyncLifetime
         }
     }
 
-    /// <summary>A node answers an unknown field with the names of all fields.</summary>
+    /// <summary>A node refuses an unknown field with a list of all fields.</summary>
     [Fact]
     public async Task It_has_every_field_and_parameter_of_a_request()
     {
@@ -187,9 +187,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     private static void ShouldHaveRange(JsonElement schema, ValueRange range) =>
         (schema.GetProperty("minimum").GetInt64(), schema.GetProperty("maximum").GetInt64()).ShouldBe((range.Min, range.Max));
 
-    /// <summary>
-    /// Requires that each field of a value is described, and each required field is there.
-    /// </summary>
+    /// <summary>Requires that each field of a value is described, and each required field is there.</summary>
     private void ShouldMatch(JsonElement value, JsonElement schema, string place)
     {
         schema = Resolve(schema);
@@ -241,7 +239,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     private Task<Reply> SendAsync(string method, string target, string? json) =>
         _service.Send(new HttpMethod(method), target, json, cancellation: TestContext.Current.CancellationToken);
 
-    /// <summary>Follows a reference, also one that is an alternative to null.</summary>
+    /// <summary>Resolves a reference, also a nullable reference.</summary>
     private JsonElement Resolve(JsonElement element) =>
         element.TryGetProperty("$ref", out JsonElement reference) ? Resolve(reference.GetString()!)
         : element.TryGetProperty("oneOf", out JsonElement choices)

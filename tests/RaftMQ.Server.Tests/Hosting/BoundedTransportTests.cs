@@ -4,9 +4,7 @@ using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
-/// <summary>
-/// Only a limited number of connections is accepted. The others wait in the queue of the kernel.
-/// </summary>
+/// <summary>Only a limited number of connections is accepted. The others wait in the queue of the kernel.</summary>
 public sealed class BoundedTransportTests
 {
     private static CancellationToken Never => TestContext.Current.CancellationToken;

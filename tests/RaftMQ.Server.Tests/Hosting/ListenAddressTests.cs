@@ -6,9 +6,7 @@ using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
-/// <summary>
-/// The listen addresses of a node, and the warnings if other members cannot reach them.
-/// </summary>
+/// <summary>The listen addresses of a node, and the warnings if other members cannot reach them.</summary>
 public sealed class ListenAddressTests
 {
     private static readonly Dictionary<string, string[]> Names = new()

@@ -14,10 +14,7 @@ using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
-/// <summary>
-/// Clients and peers share one port. The first bytes tell them apart, and no connection blocks
-/// another one.
-/// </summary>
+/// <summary>Clients and peers share one port. The first bytes tell them apart, and no connection blocks another one.</summary>
 public sealed class SharedPortTests : IAsyncLifetime
 {
     private const int MaxClients = 10;

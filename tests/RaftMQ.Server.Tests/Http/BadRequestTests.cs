@@ -1,8 +1,6 @@
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// Every invalid request gets an answer that names the error. It never reaches the node.
-/// </summary>
+/// <summary>Every invalid request gets a response that names the error. The request never reaches the node.</summary>
 public sealed class BadRequestTests
 {
     public static TheoryData<int, string> Cases

@@ -6,9 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// <c>/v1/cluster</c>: HTTP requests become changes, and their results become HTTP answers.
-/// </summary>
+/// <summary><c>/v1/cluster</c>: HTTP requests become changes, and their results become HTTP responses.</summary>
 public sealed class ClusterChangeTests
 {
     private const string Addresses = """{"client": "10.0.0.4:8080", "peer": "10.0.0.4:7001"}""";

@@ -6,9 +6,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// <c>/v1/cluster/limits</c> and <c>raftmq cluster limits</c>: the limits of a running cluster.
-/// </summary>
+/// <summary><c>/v1/cluster/limits</c> and <c>raftmq cluster limits</c>: the limits of a running cluster.</summary>
 public sealed class ClusterLimitTests
 {
     private const string Path = "/v1/cluster/limits";

@@ -3,7 +3,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Each answer that the assignment specifies, with its exact status and body.</summary>
+/// <summary>Each response that the assignment specifies, with its exact status and body.</summary>
 public sealed class CourseContractTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Messages on their way to a client: long polls, and clients that are gone.</summary>
+/// <summary>Messages on their way to a client: long polls, and disconnected clients.</summary>
 public sealed class DeliveryInFlightTests : IDisposable
 {
     private const string Jobs = "/v1/queues/jobs";
@@ -53,7 +53,7 @@ public sealed class DeliveryInFlightTests : IDisposable
         await client.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(asking);
 
-        // The take and its return.
+        // Two requests: the receive, and the release of its messages.
         await UntilAsync(async () =>
             service.Node.Submitted == before + 2 && (await service.Get(Jobs)).Json.GetProperty("ready").GetInt32() == 2);
         service.Node.ReceivedBytes.ShouldBe(0);

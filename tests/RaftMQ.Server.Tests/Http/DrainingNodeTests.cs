@@ -2,9 +2,7 @@ using System.Text;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// A draining node closes each connection after an answer, so that clients lose no request.
-/// </summary>
+/// <summary>A draining node closes each connection after a response, so that clients lose no request.</summary>
 public sealed class DrainingNodeTests
 {
     [Fact]

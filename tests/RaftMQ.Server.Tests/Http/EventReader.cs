@@ -10,7 +10,7 @@ internal sealed class EventReader(Stream stream) : IDisposable
 
     private readonly IAsyncEnumerator<SseItem<string>> _events = SseParser.Create(stream).EnumerateAsync().GetAsyncEnumerator();
 
-    /// <summary>Skips events until one has this name and fits.</summary>
+    /// <summary>Skips events until an event has this name and matches the condition.</summary>
     public Task<JsonElement> NextAsync(string name, Func<JsonElement, bool>? matches = null) =>
         FindAsync(name, matches).WaitAsync(_patience);
 

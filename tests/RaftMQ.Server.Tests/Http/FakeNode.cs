@@ -13,8 +13,8 @@ using Refusal = RaftMQ.Queues.Results.Refusal;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// A node without Raft: the real queue engine with a lock. Every request is committed at once,
-/// unless a test sets another outcome.
+/// A node without Raft: the real queue engine with a lock. Every request is committed at once, unless a test sets another
+/// outcome.
 /// </summary>
 internal sealed class FakeNode : IQueueService
 {
@@ -27,45 +27,41 @@ internal sealed class FakeNode : IQueueService
 
     public FakeNode(EngineLimits limits) => _limits = limits;
 
-    /// <summary>How every request ends from now on, whatever it asks.</summary>
+    /// <summary>The result of every request from now on.</summary>
     public OperationResult? Prescribed { get; set; }
 
     /// <summary>Every request is applied at index 42 from now on, with this result.</summary>
     public void Prescribe(RequestResult reply) =>
         Prescribed = new OperationResult(RequestOutcome.Replied, null) { Reply = reply, Index = 42 };
 
-    /// <summary>The requests up to this number are executed all the same.</summary>
+    /// <summary>This many requests are still executed before <see cref="Prescribed"/> applies.</summary>
     public int PrescribedAfter { get; set; }
 
-    /// <summary>Whether requests wait until their client goes away.</summary>
+    /// <summary>Whether requests wait until their client disconnects.</summary>
     public bool Holds { get; set; }
 
-    /// <summary>
-    /// What requests wait for before they are executed, as for a leader or a commit.
-    /// </summary>
+    /// <summary>What requests wait for before they are executed, as for a leader or a commit.</summary>
     public Task Ready { get; set; } = Task.CompletedTask;
 
-    /// <summary>Ends when a request is held.</summary>
+    /// <summary>Completes when a request is held.</summary>
     public Task Held => _held.Task;
 
-    /// <summary>Ends when a held request was given up by its client.</summary>
+    /// <summary>Completes when a held request was cancelled by its client.</summary>
     public Task Abandoned => _abandoned.Task;
 
-    /// <summary>Ends when a take waits for a message.</summary>
+    /// <summary>Completes when a receive waits for a message.</summary>
     public Task Polled => _polled.Task;
 
-    /// <summary>Whether its status keeps the old users, as that of a slow follower does.</summary>
+    /// <summary>Whether the status keeps the old users, as on a slow follower.</summary>
     public bool Lags { get; set; }
 
-    /// <summary>Whether a take from an empty queue ends at once.</summary>
+    /// <summary>Whether a receive from an empty queue ends at once.</summary>
     public bool IgnoresWaits { get; init; }
 
     /// <summary>Requests that were submitted.</summary>
     public int Submitted { get; private set; }
 
-    /// <summary>
-    /// Whether takes are executed only when their client has gone.
-    /// </summary>
+    /// <summary>Whether a receive is executed only after its client has disconnected.</summary>
     public bool ReceivesForDisconnectedClients { get; set; }
 
     public NodeStatus Status { get; set; } = new()
@@ -90,7 +86,7 @@ internal sealed class FakeNode : IQueueService
     /// <summary>The changes that were asked for.</summary>
     public List<ClusterChange> Changes { get; } = [];
 
-    /// <summary>Whether changes wait until their client goes away.</summary>
+    /// <summary>Whether changes wait until their client disconnects.</summary>
     public bool HoldsChanges { get; set; }
 
     public async ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation)
@@ -146,7 +142,7 @@ internal sealed class FakeNode : IQueueService
 
     public void EndReplies(Utf8Text name) => throw new NotSupportedException("HTTP has no direct replies");
 
-    /// <summary>Bytes of messages that were taken and are not released yet.</summary>
+    /// <summary>The bytes of messages that were received and are not released yet.</summary>
     public int ReceivedBytes { get; private set; }
 
     public void Release(in OperationResult result) => ReceivedBytes -= BytesOf(result);
@@ -168,7 +164,7 @@ internal sealed class FakeNode : IQueueService
     /// <summary>How many local reads there were.</summary>
     public int LocalReads { get; private set; }
 
-    /// <summary>Local reads wait for this task. If it gives false, they are refused.</summary>
+    /// <summary>Local reads wait for this task, and are refused if its result is false.</summary>
     public Task<bool> ServesLocalReads { get; set; } = Task.FromResult(true);
 
     public async ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(
@@ -213,7 +209,7 @@ internal sealed class FakeNode : IQueueService
         }
     }
 
-    /// <summary>The queues come with the first request, as those of a new cluster.</summary>
+    /// <summary>The first request creates the queues, as in a new cluster.</summary>
     private MemoryQueues Queues => _queues ??= new MemoryQueues(_limits);
 
     private async ValueTask<OperationResult> ApplyAsync(QueueRequest request, CancellationToken cancellation)

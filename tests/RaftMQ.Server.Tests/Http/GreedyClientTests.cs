@@ -9,7 +9,7 @@ using RaftMQ.Server.Tests.Security;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>One user can take neither the memory of the HTTP port nor the time of the replica from the others.</summary>
+/// <summary>One user cannot use up the memory of the HTTP port or the time of the replica.</summary>
 public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;

@@ -3,9 +3,7 @@ using System.Text;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// Some clients close their sending side after the request. They are answered like all others.
-/// </summary>
+/// <summary>Some clients close their sending side after the request. These clients get a normal response.</summary>
 public sealed class HalfClosedClientTests
 {
     private const string Topic = "{\"topic\":\"orders\"}";
@@ -72,8 +70,7 @@ public sealed class HalfClosedClientTests
             Limit);
         client.Client.Shutdown(SocketShutdown.Send);
 
-        // The first bytes come early: with them the server finds out whether the client is still
-        // there.
+        // The first bytes come early: the server sends them to find out whether the client is still connected.
         byte[] early = new byte[2];
         await stream.ReadExactlyAsync(early, Limit);
         leader.SetResult();

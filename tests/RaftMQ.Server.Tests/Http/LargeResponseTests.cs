@@ -4,7 +4,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Large answers are written as the client reads them, and come whole.</summary>
+/// <summary>Large responses are streamed as the client reads them, and arrive complete.</summary>
 public sealed class LargeResponseTests
 {
     private static CancellationToken Limit => TestContext.Current.CancellationToken;

@@ -12,16 +12,12 @@ using Refusal = RaftMQ.Queues.Results.Refusal;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// A refusal names the limit and its value. If waiting helps, it says when to try again.
-/// </summary>
+/// <summary>A refusal names the limit and its value. If waiting helps, the refusal says when to retry.</summary>
 public sealed partial class LimitRefusalTests
 {
     private const int Value = 7_654;
 
-    /// <summary>
-    /// All limits of the cluster. Those of a queue have no key in the configuration.
-    /// </summary>
+    /// <summary>All limits of the cluster. The limits of a queue have no key in the configuration.</summary>
     public static TheoryData<Refusal, Resource> OfTheCluster => new()
     {
         { Refusal.LimitReached, Resource.Queues },
@@ -34,8 +30,7 @@ public sealed partial class LimitRefusalTests
     };
 
     /// <summary>
-    /// The outcome for each limit of a node. The size of the disk is left out, because it has no
-    /// value to report.
+    /// The outcome for each limit of a node. The size of the disk is left out, because it has no value to report.
     /// </summary>
     public static TheoryData<RequestOutcome, NodeLimit> OfANode => new()
     {

@@ -4,8 +4,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>The management API as the clients of RabbitMQ use it. Statuses and fields were compared
-/// with RabbitMQ 3.10.</summary>
+/// <summary>The management API as the clients of RabbitMQ use it. Statuses and fields were compared with RabbitMQ 3.10.</summary>
 public sealed class ManagementApiTests
 {
     private const string Queue = "/api/queues/%2F/jobs";

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Policies, arguments and users come back as they were written, or tools such as Terraform make them anew.</summary>
+/// <summary>
+/// Policies, arguments and users are returned as they were written. Otherwise tools such as Terraform recreate them.
+/// </summary>
 public sealed class ManagementPolicyTests : IAsyncLifetime
 {
     private const string Queue = "/api/queues/%2F/jobs";

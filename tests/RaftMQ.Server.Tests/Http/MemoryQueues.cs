@@ -9,8 +9,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// A queue engine with its log in memory. Each request is committed at once, in an entry of its
-/// own. Time passes only when a test says so.
+/// A queue engine with its log in memory. Each request is committed at once, in an entry of its own. Time passes only when a test
+/// says so.
 /// </summary>
 internal sealed class MemoryQueues
 {
@@ -36,13 +36,13 @@ internal sealed class MemoryQueues
     /// <summary>The limits in force.</summary>
     public EngineLimits Limits => _engine.Limits;
 
-    /// <summary>Ends with the next entry.</summary>
+    /// <summary>Completes with the next entry.</summary>
     public Task Changed => _changed.Task;
 
     /// <summary>Reads the engine.</summary>
     public TValue Read<TValue>(Func<QueueEngine, TValue> read) => read(_engine);
 
-    /// <summary>Lets time pass, and does all that is due then.</summary>
+    /// <summary>Advances time, and executes everything that is due.</summary>
     public void Advance(long milliseconds)
     {
         _nowMs += milliseconds;
@@ -53,7 +53,7 @@ internal sealed class MemoryQueues
         while (_engine.NextAdvanceMs <= _nowMs);
     }
 
-    /// <summary>Carries out a request. A take from an empty queue leaves no entry.</summary>
+    /// <summary>Executes a request. A receive from an empty queue writes no entry.</summary>
     public OperationResult Apply(in QueueRequest request)
     {
         if (request.ReceivesFrom is { } queue && _engine.FindQueue(queue) is { } info && !_engine.CanReceiveFrom(queue))

@@ -7,16 +7,10 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// Every outcome has one status and one reason. If a retry helps, the response says when to try
-/// again.
-/// </summary>
+/// <summary>Every outcome has one status and one reason. If a retry helps, the response says when to try again.</summary>
 public sealed class OutcomeTableTests
 {
-    /// <summary>
-    /// HTTP clients never get these refusals. They are about subscribed consumers, sessions and
-    /// runs.
-    /// </summary>
+    /// <summary>HTTP clients never get these refusals. They are about subscribed consumers, sessions and runs.</summary>
     private static readonly Refusal[] _notOfHttp =
     [
         Refusal.NoSuchConsumer, Refusal.ConsumerExists, Refusal.ExclusiveConsumer,

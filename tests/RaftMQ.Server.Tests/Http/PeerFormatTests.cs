@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// What nodes of cluster version 1 send each other. Do not change these texts. If a test fails
-/// because of a new field, give that field a default value.
+/// What nodes of cluster version 1 send each other. Do not change these texts. If a test fails because of a new field, give that
+/// field a default value.
 /// </summary>
 public sealed class PeerFormatTests
 {

@@ -4,7 +4,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Requests for which a node asks another one.</summary>
+/// <summary>Requests for which a node queries another node.</summary>
 public sealed class PeerRequestTests
 {
     private const string Addresses = """ "client":"127.0.0.1:8083","peer":"127.0.0.1:7003" """;

@@ -3,8 +3,7 @@ using System.Text;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// Kestrel refuses invalid HTTP before RaftMQ sees it, with a status and no body. It still serves
-/// the next connection.
+/// Kestrel refuses invalid HTTP before RaftMQ sees it, with a status and no body. It still serves the next connection.
 /// </summary>
 public sealed class ProtocolErrorTests
 {

@@ -5,9 +5,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>
-/// Operations on all messages of a queue take several steps, and can be repeated.
-/// </summary>
+/// <summary>Operations on all messages of a queue take several steps, and can be repeated.</summary>
 public sealed class PurgeAndRedriveTests
 {
     private const string Jobs = "/v1/queues/jobs";

@@ -146,7 +146,7 @@ public sealed class QueueRequestTests
         service.Node.Ready = started.Task;
         int before = service.Node.Submitted;
 
-        // Without confirmation, the answer comes when the list has to wait for the first time.
+        // Without confirmation, the response is sent when the list has to wait for the first time.
         await service.Post(Jobs + "/messages?confirm=none", """{"messages":[{"body":"a"},{"body":"b"}]}""");
 
         service.Node.Submitted.ShouldBe(before + 1, "requests that wait together for the start may change their order");

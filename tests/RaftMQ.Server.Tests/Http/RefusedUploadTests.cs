@@ -4,8 +4,7 @@ using System.Text;
 namespace RaftMQ.Server.Tests.Http;
 
 /// <summary>
-/// A client that sends far too much reads why it was refused, also if it reads only after it has
-/// sent everything.
+/// A client that sends far too much reads why it was refused, also if it reads only after it has sent everything.
 /// </summary>
 public sealed class RefusedUploadTests
 {

@@ -1,6 +1,6 @@
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>With an <c>Idempotency-Key</c> a repetition gets the first result.</summary>
+/// <summary>With an <c>Idempotency-Key</c>, a retry gets the first result.</summary>
 public sealed class RequestKeyTests
 {
     [Fact]

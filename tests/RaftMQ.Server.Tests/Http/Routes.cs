@@ -10,15 +10,13 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>All requests that a node knows, as the routing has them.</summary>
+/// <summary>All routes of a node.</summary>
 internal static class Routes
 {
-    /// <summary>
-    /// Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.
-    /// </summary>
+    /// <summary>Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.</summary>
     public static IReadOnlyList<(string Method, string Path)> All { get; } = Find((routes, _) => HttpApi.Map(routes));
 
-    /// <summary>The same of the management API.</summary>
+    /// <summary>The methods and paths of the management API.</summary>
     public static IReadOnlyList<(string Method, string Path)> Management { get; } =
         Find(RaftMQ.Http.Management.ManagementApi.Map);
 

@@ -4,7 +4,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Other orders of <c>GET /v1/queues</c> than that of the names.</summary>
+/// <summary><c>GET /v1/queues</c>, sorted by other fields than the name.</summary>
 public sealed class SortedQueueTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Server.Tests.Http;
 
-/// <summary>Two fake nodes that answer each other's questions. They share no queues.</summary>
+/// <summary>Two fake nodes that respond to each other's inquiries. They share no queues.</summary>
 internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDisposable
 {
     public static async Task<TwoNodes> StartAsync()

@@ -31,8 +31,8 @@ internal sealed class NodeFolder : IDisposable
     private readonly DirectoryInfo _above = Directory.CreateTempSubdirectory("raftmq-inspect-");
 
     /// <summary>
-    /// Writes a bootstrap entry, a queue, two messages and a take, each in a separate write unit.
-    /// The last two messages are truncated, and one of them is written again.
+    /// Writes a bootstrap entry, a queue, two messages and a receive, each in a separate write unit. The receive replaces the
+    /// entry of the second message, which is truncated.
     /// </summary>
     public NodeFolder()
     {
@@ -74,8 +74,8 @@ internal sealed class NodeFolder : IDisposable
     }
 
     /// <summary>
-    /// Publishes up to entry 60 and takes two snapshots. One message of the first segment is still
-    /// waiting, all messages of the second, and none of the third.
+    /// Publishes up to entry 60 and takes two snapshots. One message of the first segment is still waiting, all messages of the
+    /// second, and none of the third.
     /// </summary>
     public void Compact()
     {
@@ -100,8 +100,7 @@ internal sealed class NodeFolder : IDisposable
     }
 
     /// <summary>
-    /// Fills the last segment with terms that have no entries. A snapshot contains all entries, so
-    /// the log has none left.
+    /// Fills the last segment with terms that have no entries. A snapshot contains all entries, so the log has none left.
     /// </summary>
     public void ReleaseAllEntries()
     {
@@ -141,9 +140,7 @@ internal sealed class NodeFolder : IDisposable
         log.Sync();
     }
 
-    /// <summary>
-    /// Changes the format version of the identity or of a record file to a later one.
-    /// </summary>
+    /// <summary>Changes the format version of the identity or of a record file to a later one.</summary>
     public void MakeNewer(string name)
     {
         string path = System.IO.Path.Combine(Path, name);

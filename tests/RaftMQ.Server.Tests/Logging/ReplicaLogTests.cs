@@ -112,7 +112,7 @@ public sealed partial class ReplicaLogTests
         return (level, text);
     }
 
-    /// <summary>An event with all its values, and one without those that may be missing.</summary>
+    /// <summary>An event with all its values, and an event without the optional values.</summary>
     private static IEnumerable<ReplicaEvent> SamplesOf(Type kind)
     {
         ParameterInfo[] parameters = kind.GetConstructors()[0].GetParameters();

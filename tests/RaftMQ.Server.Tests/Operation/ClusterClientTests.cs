@@ -10,9 +10,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Server.Tests.Operation;
 
-/// <summary>
-/// Which nodes <c>raftmq cluster</c> calls. The tests use real ports with fake nodes.
-/// </summary>
+/// <summary>Which nodes <c>raftmq cluster</c> calls. The tests use real ports with fake nodes.</summary>
 public sealed class ClusterClientTests : IAsyncLifetime
 {
     private const string Nowhere = "127.0.0.1:1";
@@ -127,8 +125,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The first answer was lost or late. By then the new leader has received the leadership, and a
-    /// repeated request would transfer it again.
+    /// The first response was lost or late. By then the leadership was transferred, and a retry would transfer it again.
     /// </summary>
     [Theory]
     [InlineData(null, 1, 0)]
@@ -187,8 +184,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A machine with a suspended process accepts connections and does not respond. With a full
-    /// backlog or without power, it does not even accept them.
+    /// A machine with a suspended process accepts connections and does not respond. With a full backlog or without power, it does
+    /// not even accept them.
     /// </summary>
     [Theory]
     [InlineData(false, "no response within 5 s; name another")]
@@ -278,9 +275,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
     private ClusterCall ClientOf(Socket silent) => new([new Uri($"http://{silent.LocalEndPoint}")], "name another", _heard.Add);
 
-    /// <summary>
-    /// Fills the backlog of a listener, so that further connections are not accepted.
-    /// </summary>
+    /// <summary>Fills the backlog of a listener, so that further connections are not accepted.</summary>
     private sealed class Callers : IDisposable
     {
         private readonly Socket[] _sockets;
@@ -299,8 +294,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
                 catch (SocketException underWay) when (
                     underWay.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
                 {
-                    // The connection attempt has been sent. On the loopback interface it is
-                    // accepted or queued by now.
+                    // The connection attempt has been sent. On the loopback interface it is accepted or queued by now.
                 }
             }
         }
@@ -308,9 +302,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         public void Dispose() => Array.ForEach(_sockets, socket => socket.Dispose());
     }
 
-    /// <summary>
-    /// Closes each connection after the first bytes, as a peer port does when it receives HTTP.
-    /// </summary>
+    /// <summary>Closes each connection after the first bytes, as a peer port does when it receives HTTP.</summary>
     private static async Task HangUpAsync(TcpListener listener)
     {
         while (true)

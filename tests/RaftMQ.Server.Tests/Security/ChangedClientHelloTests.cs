@@ -84,7 +84,7 @@ public sealed class ChangedClientHelloTests : NodeProcessTests
         }
     }
 
-    /// <summary>Records what a real client sends first. It gets no answer.</summary>
+    /// <summary>Records what a real client sends first. The client gets no response.</summary>
     private async Task<byte[]> HelloAsync(SslProtocols version)
     {
         using var sent = new MemoryStream();

@@ -1,8 +1,8 @@
 namespace RaftMQ.Server.Tests.Security;
 
 /// <summary>
-/// Who may use each route, written down apart from the table that the node uses. A line has the
-/// route, and after a bar the body of a valid request.
+/// Who may use each route, written down apart from the table that the node uses. A line has the route, and after a bar the body
+/// of a valid request.
 /// </summary>
 internal static class ExpectedAccess
 {

@@ -6,9 +6,7 @@ using static RaftMQ.Server.Tests.Security.SecuredService;
 
 namespace RaftMQ.Server.Tests.Security;
 
-/// <summary>
-/// Who may log in from where, and how often. The addresses are never connected to.
-/// </summary>
+/// <summary>Who may log in from where, and how often. The addresses are never connected to.</summary>
 public sealed class LoginLimitTests
 {
     private const string Refused = "not-authenticated";
@@ -186,7 +184,7 @@ public sealed class LoginLimitTests
         (await node.Http.Get("/v1/whoami")).Status.ShouldBe(401);
     }
 
-    /// <summary>A measurement. It prints the times as multiples of that for admin.</summary>
+    /// <summary>A measurement. Prints the login times as multiples of the time for admin.</summary>
     [Fact(Explicit = true)]
     public async Task An_unknown_user_takes_as_long_as_a_wrong_password()
     {

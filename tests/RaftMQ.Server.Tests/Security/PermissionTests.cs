@@ -5,7 +5,7 @@ using RaftMQ.Server.Tests.Http;
 
 namespace RaftMQ.Server.Tests.Security;
 
-/// <summary>A user cannot reach other queues through the ones that it may use.</summary>
+/// <summary>A user cannot reach forbidden queues through permitted queues.</summary>
 public sealed class PermissionTests : IAsyncLifetime
 {
     private SecuredService _node = null!;

@@ -13,9 +13,7 @@ public sealed partial class RoutePermissionTests
     private static readonly string[] _routes =
         [.. Routes.All.Concat(Routes.Management).Select(route => $"{route.Method} {route.Path}")];
 
-    /// <summary>
-    /// Requests that are permitted, but name something that is not there or may not change.
-    /// </summary>
+    /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
     private static readonly string[] _unsuccessful =
     [
         "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
@@ -85,8 +83,7 @@ public sealed partial class RoutePermissionTests
             node.Http.Node.State.ShouldBe(before, route);
             node.Http.Node.Changes.ShouldBeEmpty(route);
 
-            // The first one must succeed, which shows that the others were refused for their
-            // rights.
+            // The first permitted user must succeed. This shows that the other users were refused for their permissions.
             Reply first = await SendAsync(node, route, permitted[0]);
             (first.Status < 300).ShouldBe(!_unsuccessful.Contains(route), $"{route}: {first.Status} {first.Body}");
             foreach (string credential in permitted)
@@ -126,7 +123,7 @@ public sealed partial class RoutePermissionTests
         (string revoked, _tokens["revoked-token"]) = await node.AddTokenAsync("admin");
         _tokens["wrong-token"] = _tokens["admin-token"][..^1] + "x";
 
-        // All were valid once.
+        // All these tokens were valid once.
         (await node.With(_tokens["expired-token"]).Get("/v1/users")).Status.ShouldBe(200);
         (await node.With(_tokens["revoked-token"]).Delete($"/v1/tokens/{revoked}")).Status.ShouldBe(200);
         (await node.As("removed-user").Delete("/v1/users/removed-user")).Status.ShouldBe(200);

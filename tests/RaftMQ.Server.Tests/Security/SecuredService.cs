@@ -27,7 +27,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
     /// <summary>The lines of the audit log.</summary>
     public ConcurrentQueue<string> Audit { get; } = [];
 
-    /// <summary>Starts it. Requests are those of admin.</summary>
+    /// <summary>Starts the service. Requests log in as admin.</summary>
     public static async Task<SecuredService> StartAsync(
         Func<AccessOptions, AccessOptions>? configure = null, HttpOptions? http = null)
     {
@@ -48,7 +48,7 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
         return secured;
     }
 
-    /// <summary>Requests are those of this user from now on.</summary>
+    /// <summary>Requests log in as this user from now on.</summary>
     public Service As(string user, string password = Password)
     {
         Http.Login = $"{user}:{password}";

@@ -146,7 +146,7 @@ public sealed class TlsPortTests : IAsyncDisposable
             });
     }
 
-    /// <returns>The body of the answer; null if there is no answer.</returns>
+    /// <returns>The body of the response; null if there is no response.</returns>
     private async Task<string?> GetAsync(SslClientAuthenticationOptions options)
     {
         using var http = new HttpClient(new SocketsHttpHandler { SslOptions = options });

@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Tests.Supervision;
 
-/// <summary>What <c>raftmq dev</c> stores between runs, and which ports it uses.</summary>
+/// <summary>What <c>raftmq dev</c> stores between starts, and which ports it uses.</summary>
 public sealed class DevFolderTests : IDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("raftmq-dev-folder-").FullName;

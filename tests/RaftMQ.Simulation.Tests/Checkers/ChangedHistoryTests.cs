@@ -7,12 +7,12 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Checkers;
 
-/// <summary>The history of a simulated run is accepted. After one change it is refused.</summary>
+/// <summary>The checkers accept the history of a simulation, and refuse the history after one change.</summary>
 public sealed class ChangedHistoryTests
 {
     private const int PlacesForEachChange = 25;
 
-    /// <summary>Not every short run has a transaction that publishes something.</summary>
+    /// <summary>Not every short simulation has a transaction that publishes something.</summary>
     private static readonly Lazy<History> _history = new(() => Enumerable.Range(8, 100)
         .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Profile = Profile.NoFaults })
         .Select(options => SimulationRunner.HistoryOf(SimulationRunner.RunCluster(options)))
@@ -109,7 +109,7 @@ public sealed class ChangedHistoryTests
     private static Operation Publish(List<Operation> operations, RandomSource random) =>
         random.OneOf([.. Replied(operations, OperationKind.Publish)]);
 
-    /// <summary>Whether a later batch of the same run shows that this one existed.</summary>
+    /// <summary>Whether a later batch of the same run shows that this batch existed.</summary>
     private static bool IsFollowed(CommittedEntry entry, List<CommittedEntry> entries)
     {
         (uint run, _) = Queues.Entries.Batch.ReadHeader(entry.Payload.Span);

@@ -4,10 +4,9 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Tests.Checkers;
 
 /// <summary>
-/// A history of publishes and pops is linearizable exactly if it has none of the four bad patterns
-/// (theorem of Henzinger, Sezgin and Vafeiadis). So the search for patterns and the search for a
-/// linearization must always agree. The two are independent of each other. The hints of the
-/// search are random, because they must not change its verdict.
+/// A history of publishes and pops is linearizable exactly if it has none of the four bad patterns (theorem of Henzinger, Sezgin
+/// and Vafeiadis). So the search for patterns and the search for a linearization must always agree. The two are independent of
+/// each other. The hints of the search are random, because they must not change its verdict.
 /// </summary>
 public sealed class CheckerAgreementTests
 {
@@ -34,8 +33,8 @@ public sealed class CheckerAgreementTests
     }
 
     /// <summary>
-    /// Up to four messages at random times. Most of them are popped, and some pops find the topic
-    /// empty. The other messages remain in random order.
+    /// Up to four messages at random times. Most of them are popped, and some pops find the topic empty. The other messages
+    /// remain in random order.
     /// </summary>
     private static TopicHistory Random(RandomSource random)
     {

@@ -17,8 +17,7 @@ internal static class TopicHistories
         EndsAt = end,
     };
 
-    /// <param name="operations">Everything that happened.</param>
-    /// <param name="remaining">The messages that are there at the end.</param>
+    /// <param name="remaining">The messages that are in the topic at the end.</param>
     public static TopicHistory Of(IReadOnlyList<TopicOperation> operations, IReadOnlyList<string> remaining) => new()
     {
         Name = "a",

@@ -53,8 +53,8 @@ public sealed class WglSearchTests
     }
 
     /// <summary>
-    /// Two publishes at a time, then two pops at a time, so that the topic is empty after each
-    /// round. Without the memo there are 4^30 orders.
+    /// Two publishes at a time, then two pops at a time, so that the topic is empty after each round. Without the memo there are
+    /// 4^30 orders.
     /// </summary>
     [Fact]
     public void The_memo_limits_a_search_that_fails_late()
@@ -77,8 +77,8 @@ public sealed class WglSearchTests
     }
 
     /// <summary>
-    /// Pairs of overlapping publishes whose messages remain in the other order, which only the end
-    /// shows. Without the order of the pops there are 2^50 orders.
+    /// Pairs of overlapping publishes whose messages remain in the other order, which only the end shows. Without the order of
+    /// the pops there are 2^50 orders.
     /// </summary>
     [Fact]
     public void The_order_of_the_pops_limits_the_search()
@@ -101,9 +101,7 @@ public sealed class WglSearchTests
     private static TopicOperation[] Pair(TopicEffect effect, int number, long at) =>
         [TopicHistories.Do(effect, $"m{number}", at, at + 2), TopicHistories.Do(effect, $"n{number}", at + 1, at + 3)];
 
-    /// <summary>
-    /// Overlapping publishes. Their messages remain in the order of their numbers.
-    /// </summary>
+    /// <summary>Overlapping publishes. Their messages remain in the order of their numbers.</summary>
     private static TopicHistory Together(int publishes)
     {
         TopicOperation[] sent =

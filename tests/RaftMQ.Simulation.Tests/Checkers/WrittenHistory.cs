@@ -28,14 +28,12 @@ internal sealed partial class WrittenHistory
 
     private WrittenHistory() => Apply(new CommittedEntry(1, 0, BatchWriter.Alone(new OpenRun(Node: 1, Former: 0, Nonce: 1))));
 
-    /// <summary>The checks that must refuse it.</summary>
+    /// <summary>The checks that must refuse the history.</summary>
     public HistoryCheck[] RefusedBy { get; private set; } = [];
 
     public History History => new([.. _operations.OrderBy(operation => operation.InvokedAt)], _entries);
 
-    /// <summary>
-    /// Runs all checks. A queue behaves like a topic if it only gets plain publishes, pops and releases.
-    /// </summary>
+    /// <summary>Runs all checks. A queue behaves like a topic if it only gets plain publishes, pops and releases.</summary>
     public HistoryResult Check() => HistoryChecks.Check(History, [.. _queues.Except(_otherQueues)]);
 
     public static WrittenHistory Read(string text)
@@ -144,10 +142,7 @@ internal sealed partial class WrittenHistory
         _operations.Add(operation);
     }
 
-    /// <summary>
-    /// The file only says what a client can see. Numbers and receipts come from the entry that the
-    /// reply names.
-    /// </summary>
+    /// <summary>The file only says what a client can see. Ids and receipts come from the entry that the reply names.</summary>
     private OperationResult ResultOf(Operation operation, string what, string seen)
     {
         OperationResult result = _results.GetValueOrDefault(
@@ -177,7 +172,7 @@ internal sealed partial class WrittenHistory
             new ReceivedMessage(default, new MessageContent(default, default, bytes)));
     }
 
-    /// <summary>Equal words are the same request.</summary>
+    /// <summary>The same text always gives the same request.</summary>
     private QueueRequest RequestOf(string what)
     {
         if (_requests.TryGetValue(what, out QueueRequest known))

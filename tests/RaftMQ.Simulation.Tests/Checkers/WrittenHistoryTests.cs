@@ -3,9 +3,7 @@ using RaftMQ.Simulation.Checkers;
 
 namespace RaftMQ.Simulation.Tests.Checkers;
 
-/// <summary>
-/// Histories in text files. The name of a file says what is wrong, or why it is correct.
-/// </summary>
+/// <summary>Histories in text files. The name of a file says what is wrong, or why it is correct.</summary>
 public sealed class WrittenHistoryTests
 {
     public static TheoryData<string> Bad => Names("Bad");

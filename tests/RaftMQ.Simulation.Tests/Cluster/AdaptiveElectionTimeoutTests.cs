@@ -4,8 +4,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>
-/// With default settings, the election timeout adapts to the network. A cluster starts on any
-/// network, and later there are no unnecessary elections.
+/// With default settings, the election timeout adapts to the network. A cluster starts on any network, and later there are no
+/// unnecessary elections.
 /// </summary>
 public sealed class AdaptiveElectionTimeoutTests
 {
@@ -14,10 +14,7 @@ public sealed class AdaptiveElectionTimeoutTests
     /// <summary>A round trip of 200 ms.</summary>
     private static readonly NetworkConditions s_wan = new() { MinDelayUs = 100_000, MeanDelayUs = 5_000 };
 
-    /// <summary>
-    /// One message in ten is lost. The others take 1 ms plus 5 ms on average, and overtake each
-    /// other.
-    /// </summary>
+    /// <summary>One message in ten is lost. The others take 1 ms plus 5 ms on average, and overtake each other.</summary>
     private static readonly NetworkConditions s_lossy = new()
     {
         MinDelayUs = 1_000,

@@ -3,19 +3,18 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>
-/// Simulated clusters in which every initial node is a member and knows the leader. No client sends
-/// requests.
-/// </summary>
+/// <summary>Simulated clusters in which every initial node is a member and knows the leader. No client sends requests.</summary>
 internal static class ClustersWithLeader
 {
     /// <summary>Returns the clusters of the first seeds.</summary>
     /// <param name="seeds">The number of seeds.</param>
     /// <param name="isWanted">Selects the clusters.</param>
-    /// <param name="conditions">The network; null for a healthy one.</param>
+    /// <param name="conditions">The network; null for a healthy network.</param>
     /// <param name="comesUpWithin">The maximum time for the start, in microseconds.</param>
-    /// <param name="kinds">The kinds of faults in the plan. None of them starts by itself. With
-    /// <see cref="FaultKind.Membership"/> some clusters have additional nodes.</param>
+    /// <param name="kinds">
+    /// The kinds of faults in the plan. None of them starts by itself. With <see cref="FaultKind.Membership"/> some clusters have
+    /// additional nodes.
+    /// </param>
     public static IEnumerable<(ulong Seed, SimulatedCluster Cluster)> Of(
         ulong seeds, Predicate<Plan> isWanted, NetworkConditions? conditions, long comesUpWithin, params FaultKind[] kinds)
     {

@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>A run depends only on its seed.</summary>
+/// <summary>A simulation depends only on its seed.</summary>
 public sealed class DeterminismTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>Different runs have different hashes.</summary>
+/// <summary>Different simulations have different hashes.</summary>
 public sealed class DigestTests
 {
     [Fact]

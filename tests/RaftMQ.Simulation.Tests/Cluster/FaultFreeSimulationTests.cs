@@ -3,7 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>Without faults there are no failures, and clients get answers.</summary>
+/// <summary>Without faults there are no failures, and clients get responses.</summary>
 public sealed partial class FaultFreeSimulationTests
 {
     [Fact]

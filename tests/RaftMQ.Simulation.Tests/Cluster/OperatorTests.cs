@@ -3,9 +3,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>
-/// The simulated operator makes every kind of change and gets every kind of answer.
-/// </summary>
+/// <summary>The simulated operator makes every kind of change and gets every kind of response.</summary>
 public sealed class OperatorTests
 {
     private static readonly FaultKind[] _kinds = [FaultKind.Membership, FaultKind.Crash, FaultKind.Partition, FaultKind.Delay];

@@ -4,9 +4,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>
-/// After a partial failure starts, the reachable majority follows one leader within two election
-/// timeouts. After it ends, all nodes do. Then nothing changes any more. An idle cluster may first
-/// need two seconds to wake up (docs/decisions/0029).
+/// After a partial failure starts, the reachable majority follows one leader within two election timeouts. After it ends, all
+/// nodes do. Then nothing changes any more. An idle cluster may first need two seconds to wake up (docs/decisions/0029).
 /// </summary>
 public sealed class PartialFailureTests
 {
@@ -15,7 +14,7 @@ public sealed class PartialFailureTests
     private const long HourMs = 3_600_000;
     private const int StableTimeouts = 20;
 
-    /// <summary>Two, plus the time of the last votes.</summary>
+    /// <summary>Two election timeouts, plus the time of the last votes.</summary>
     private const double MaxTimeouts = 2.1;
 
     public enum Fault
@@ -61,7 +60,7 @@ public sealed class PartialFailureTests
             unrestAfterIt.ShouldBeLessThanOrEqualTo(MaxTimeouts, $"seed {seed}");
             if (fault is Fault.LeaderIsABridge or Fault.FollowerIsABridge)
             {
-                // Every candidate with a vote starts a new term. So there was no election.
+                // Every candidate with a vote starts a new term. So an unchanged term shows that there was no election.
                 cluster.Nodes.ShouldAllBe(
                     node => node.Replica!.Core.CurrentTerm == term && node.Replica.Core.Leader == leader.Identity.Server,
                     $"seed {seed}");
@@ -133,10 +132,7 @@ public sealed class PartialFailureTests
         }
     }
 
-    /// <summary>
-    /// The time until these nodes follow one leader and do not change any more, in election
-    /// timeouts.
-    /// </summary>
+    /// <summary>The time until these nodes follow one leader and do not change any more, in election timeouts.</summary>
     private static double UnrestIn(SimulatedCluster cluster, List<SimulatedNode> nodes, long time)
     {
         long began = cluster.Now;

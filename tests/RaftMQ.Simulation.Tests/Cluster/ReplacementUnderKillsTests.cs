@@ -6,9 +6,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>
-/// One of three voters is replaced, and one of the four nodes is killed after any event of the
-/// change. The cluster tolerates this failure at every step. When the killed node is back, a
-/// repeated request completes the change.
+/// One of three voters is replaced, and one of the four nodes is killed after any event of the change. The cluster tolerates this
+/// failure at every step. When the killed node is back, a repeated request completes the change.
 /// </summary>
 public sealed class ReplacementUnderKillsTests
 {
@@ -114,7 +113,7 @@ public sealed class ReplacementUnderKillsTests
             _ => Cluster.Nodes.First(node => node != _leader && node != _leaves && node.Id <= 3),
         };
 
-        /// <summary>Sends the request, and waits for so many events.</summary>
+        /// <summary>Sends the request, and waits for the given number of events.</summary>
         public void Ask(long events = 0)
         {
             long before = Cluster.Events;
@@ -127,10 +126,7 @@ public sealed class ReplacementUnderKillsTests
             Cluster.Run(() => Cluster.Events >= before + events, 10 * Second);
         }
 
-        /// <summary>
-        /// Another node is the leader, everything in its log is committed, and it keeps its
-        /// majority.
-        /// </summary>
+        /// <summary>Another node is the leader, everything in its log is committed, and it keeps its majority.</summary>
         public void RequireProgress(SimulatedNode killed, string when)
         {
             Cluster.Run(() => Going(killed), 3 * Second).ShouldBeTrue($"{when}; {Cluster.Findings.First}");

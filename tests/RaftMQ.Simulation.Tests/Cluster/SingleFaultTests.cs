@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>Runs with only one kind of fault succeed.</summary>
+/// <summary>Simulations with only one kind of fault succeed.</summary>
 public sealed class SingleFaultTests
 {
     public static TheoryData<FaultKind> Kinds => [.. Enum.GetValues<FaultKind>()];

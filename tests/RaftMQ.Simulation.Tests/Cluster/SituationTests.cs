@@ -8,8 +8,8 @@ public sealed class SituationTests
     [CiFact]
     public void The_end_of_a_process_never_separates_a_term_from_its_log_entries_within_a_segment()
     {
-        // Written data survives the end of the process, and a term is written together with its log entries. Only a batch that
-        // continues in the next segment takes two writes, so no process fills a segment here.
+        // Written data survives the end of the process, and a term is written together with its log entries. Only a write unit
+        // that continues in the next segment takes two writes, so no process fills a segment here.
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Where(other => other != FaultKind.Crash)];
         Enumerable.Range(1, 40)
             .Select(seed =>

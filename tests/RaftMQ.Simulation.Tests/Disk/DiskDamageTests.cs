@@ -3,9 +3,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Simulation.Tests.Disk;
 
-/// <summary>
-/// Which durable data can be damaged. The last write of the log is spared while nothing follows it.
-/// </summary>
+/// <summary>Which durable data can be damaged. The last write of the log is spared while nothing follows it.</summary>
 public sealed class DiskDamageTests
 {
     private const int Page = 4096;

@@ -60,8 +60,8 @@ public sealed class MajoritiesTests
         Majorities.IsMajority(membership, server => nodes.Contains(server.Node.Value));
 
     /// <summary>
-    /// Nodes, each with + if it is incoming, - if it is outgoing, and ? if it is a learner. The
-    /// incarnation follows a slash. It is 1 if there is none.
+    /// Parses nodes, each with + if incoming, - if outgoing, and ? if a learner. The incarnation follows a slash; the default is
+    /// 1.
     /// </summary>
     private static Membership Of(string members) => new([.. members.Split(' ').Select(MemberOf)]);
 

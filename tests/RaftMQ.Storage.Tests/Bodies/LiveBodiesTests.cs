@@ -5,9 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Bodies;
 
-/// <summary>
-/// The list of bodies that a snapshot needs contains every message, for any order and number.
-/// </summary>
+/// <summary>The list of bodies that a snapshot needs contains every message, for any order and number.</summary>
 [Collection("memory")]
 public sealed class LiveBodiesTests
 {

@@ -8,8 +8,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Bodies;
 
 /// <summary>
-/// Disk space that the oldest snapshot does not need is freed. Everything that it needs is kept,
-/// even after a crash.
+/// Disk space that the oldest snapshot does not need is freed. Everything that it needs is kept, even after a crash.
 /// </summary>
 public sealed class LogCompactionTests
 {
@@ -241,8 +240,7 @@ public sealed class LogCompactionTests
     }
 
     /// <summary>
-    /// Publishes, consumes, replaces uncommitted entries and takes snapshots. The same seed does
-    /// the same.
+    /// Publishes, consumes, replaces uncommitted entries and takes snapshots. The same seed gives the same operations.
     /// </summary>
     internal static int RunRandomOperations(CompactedLog folder, ulong seed)
     {

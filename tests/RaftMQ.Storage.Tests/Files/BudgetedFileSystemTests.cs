@@ -5,7 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Files;
 
-/// <summary>A folder with a size limit behaves like one on a disk of that size.</summary>
+/// <summary>A folder with a size limit behaves like a disk of that size.</summary>
 public sealed class BudgetedFileSystemTests
 {
     private const long Reserve = 2 * TestLog.SegmentBytes;

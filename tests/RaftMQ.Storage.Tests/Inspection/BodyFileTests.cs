@@ -260,10 +260,7 @@ public sealed class BodyFileTests
 
     private static RecordHeader Part(ulong entry, int offset = 0) => RecordFiles.Part(entry, offset);
 
-    /// <summary>
-    /// A log, a copy with parts of the entries 10 and 20, and a former segment with the entries 21
-    /// to 23.
-    /// </summary>
+    /// <summary>A log, a copy with parts of the entries 10 and 20, and a former segment with the entries 21 to 23.</summary>
     private static Folder WithBoth()
     {
         Folder folder = Folder.Long();

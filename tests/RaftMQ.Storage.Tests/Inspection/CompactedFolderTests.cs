@@ -6,9 +6,7 @@ using RaftMQ.Storage.Tests.Bodies;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 
-/// <summary>
-/// An inspection and a start agree about folders after random operations and damage.
-/// </summary>
+/// <summary>An inspection and a start agree about folders after random operations and damage.</summary>
 public sealed class CompactedFolderTests
 {
     [Theory]
@@ -67,8 +65,8 @@ public sealed class CompactedFolderTests
     }
 
     /// <summary>
-    /// Whether the inspection finds no damage. Then a start must read everything, and the same part
-    /// of the log. A start may ignore damaged bodies that are not needed.
+    /// Whether the inspection finds no damage. In that case a start must succeed, and read the same part of the log. A start may
+    /// ignore damaged bodies that are not needed.
     /// </summary>
     private static bool Agrees(CompactedLog folder, SimulatedDisk disk, string flipped)
     {

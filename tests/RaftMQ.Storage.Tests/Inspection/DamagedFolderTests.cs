@@ -8,9 +8,7 @@ using static RaftMQ.Storage.Tests.Inspection.RecordFiles;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 
-/// <summary>
-/// An inspection reports every damaged place, not only the first, with the rules of a start.
-/// </summary>
+/// <summary>An inspection reports every damaged place, not only the first, with the rules of a start.</summary>
 public sealed class DamagedFolderTests
 {
     private const string Segment = "0000000001.wal";

@@ -5,9 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 
-/// <summary>
-/// A log whose first segments were deleted is valid if a snapshot contains their entries.
-/// </summary>
+/// <summary>A log whose first segments were deleted is valid if a snapshot contains their entries.</summary>
 public sealed class DeletedSegmentTests
 {
     private const string Lost = "durable entries are lost";

@@ -34,8 +34,7 @@ internal sealed class Folder
             new BootstrapEntry(Cluster, Server, Alone, default).Encode());
 
     /// <summary>
-    /// Creates a log with the first entry of a cluster and 60 commands, each in its own write unit,
-    /// in at least four segments.
+    /// Creates a log with the first entry of a cluster and 60 commands, each in its own write unit, in at least four segments.
     /// </summary>
     public static Folder Long()
     {

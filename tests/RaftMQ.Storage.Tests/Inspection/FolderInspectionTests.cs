@@ -6,9 +6,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 
-/// <summary>
-/// The inspection of undamaged folders, of incomplete writes, and of other folders.
-/// </summary>
+/// <summary>The inspection of undamaged folders, of incomplete writes, and of other folders.</summary>
 public sealed class FolderInspectionTests
 {
     [Fact]
@@ -66,8 +64,7 @@ public sealed class FolderInspectionTests
             found.Segments[i].FirstIndex.ShouldBe(found.Segments[i - 1].LastIndex!.Value.Next);
         }
 
-        // Each segment begins with a hard state. Then there are the first hard state, the entries,
-        // and the mark.
+        // Each segment begins with a hard state. Then there are the first hard state, the entries, and the mark.
         found.Segments.Sum(segment => segment.Records).ShouldBe(found.Segments.Count + 1 + 61 + 1);
         found.Segments.Select(segment => segment.Id).ShouldBeUnique();
     }

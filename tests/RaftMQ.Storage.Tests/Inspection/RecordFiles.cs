@@ -5,10 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Inspection;
 
-/// <summary>
-/// Creates files with valid checksums, but with records that the program never writes in this
-/// order.
-/// </summary>
+/// <summary>Creates files with valid checksums, but with records that the program never writes in this order.</summary>
 internal static class RecordFiles
 {
     public static RecordHeader Entry(ulong index, ulong term = 1) => RecordHeader.Of(TestLog.Entry(index, term));
@@ -23,8 +20,8 @@ internal static class RecordFiles
     public static RecordHeader Mark() => new() { Type = RecordType.SyncedMark };
 
     /// <summary>
-    /// Writes a file with these records, each in its own write unit. A copy has sequence number 0,
-    /// and no space is allocated for it.
+    /// Writes a file with these records, each in its own write unit. A copy has sequence number 0, and no space is allocated for
+    /// it.
     /// </summary>
     public static void Write(SimulatedDisk disk, string name, SegmentHeader header, params RecordHeader[] records)
     {

@@ -150,9 +150,7 @@ public sealed class ScrubTests
         folder.RequireComplete();
     }
 
-    /// <summary>
-    /// Creates a log of several segments, body files of both kinds, and a snapshot.
-    /// </summary>
+    /// <summary>Creates a log of several segments, body files of both kinds, and a snapshot.</summary>
     private static CompactedLog Folder()
     {
         var folder = new CompactedLog(new SimulatedDisk(5));

@@ -7,10 +7,7 @@ using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Storage.Tests.Snapshots;
 
-/// <summary>
-/// A new snapshot is durable before an older one is deleted, two are kept, and damaged ones are
-/// ignored.
-/// </summary>
+/// <summary>A new snapshot is durable before an older one is deleted, two are kept, and damaged ones are ignored.</summary>
 public sealed class SnapshotStoreTests
 {
     [Fact]

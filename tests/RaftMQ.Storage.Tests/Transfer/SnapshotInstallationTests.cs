@@ -10,8 +10,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Transfer;
 
 /// <summary>
-/// A snapshot with its bodies is sent to another folder and replaces its content, completely or not
-/// at all (§7).
+/// A snapshot with its bodies is sent to another folder and replaces its content, completely or not at all (§7).
 /// </summary>
 public sealed class SnapshotInstallationTests
 {
@@ -271,10 +270,7 @@ public sealed class SnapshotInstallationTests
         return disk.Operations - before;
     }
 
-    /// <summary>
-    /// Creates a folder with waiting messages in body files and in the log, and a snapshot that
-    /// needs them.
-    /// </summary>
+    /// <summary>Creates a folder with waiting messages in body files and in the log, and a snapshot that needs them.</summary>
     private static CompactedLog Leader(out SnapshotMetadata metadata, ulong seed = 11)
     {
         var folder = new CompactedLog(new SimulatedDisk(seed));

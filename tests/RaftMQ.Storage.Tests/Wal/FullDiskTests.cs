@@ -5,9 +5,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage.Tests.Wal;
 
-/// <summary>
-/// A full disk is noticed early and refuses entries. It never causes a failed write.
-/// </summary>
+/// <summary>A full disk is noticed early and refuses entries. It never causes a failed write.</summary>
 public sealed class FullDiskTests
 {
     private const int SegmentBytes = 64 * 1024;

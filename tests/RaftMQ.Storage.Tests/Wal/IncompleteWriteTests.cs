@@ -5,8 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Wal;
 
 /// <summary>
-/// Invalid data at the end of the log is an incomplete write and is removed, unless a later record
-/// proves that it was durable. Everything else is damage.
+/// Invalid data at the end of the log is an incomplete write and is removed, unless a later record proves that it was durable.
+/// Everything else is damage.
 /// </summary>
 public sealed class IncompleteWriteTests
 {
@@ -39,9 +39,7 @@ public sealed class IncompleteWriteTests
         log.Recovered.Tail.Count.ShouldBe(5);
     }
 
-    /// <summary>
-    /// The rest of the file after a certain byte is zero, because it was never written.
-    /// </summary>
+    /// <summary>The rest of the file after a certain byte is zero, because it was never written.</summary>
     [Fact]
     public void A_segment_that_ends_at_any_byte_keeps_its_complete_records()
     {

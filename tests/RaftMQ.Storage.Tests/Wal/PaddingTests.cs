@@ -2,9 +2,7 @@ using RaftMQ.Simulation.Disk;
 
 namespace RaftMQ.Storage.Tests.Wal;
 
-/// <summary>
-/// Each write unit begins on a new page. The bytes that are left empty are counted.
-/// </summary>
+/// <summary>Each write unit begins on a new page. The bytes that are left empty are counted.</summary>
 public sealed class PaddingTests
 {
     private const int PageBytes = 4096;

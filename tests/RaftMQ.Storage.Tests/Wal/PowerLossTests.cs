@@ -7,8 +7,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Wal;
 
 /// <summary>
-/// The power fails between any two disk operations. Data that was synced is still there, whatever
-/// happens to unsynced pages.
+/// The power fails between any two disk operations. Data that was synced is still there, whatever happens to unsynced pages.
 /// </summary>
 public sealed class PowerLossTests
 {
@@ -76,8 +75,7 @@ public sealed class PowerLossTests
             Should.Throw<SimulatedCrashException>(() => Script.Run(disk, acknowledged, options));
             disk.Crash();
 
-            // The power also fails during recovery, each time a little later, until recovery
-            // succeeds.
+            // The power also fails during recovery, each time a little later, until recovery succeeds.
             for (int within = crashAt % 7; within < (options is null ? 12 : 24); within += 5)
             {
                 disk.CrashAfter(within);
@@ -271,9 +269,7 @@ public sealed class PowerLossTests
                 _state = state;
             }
 
-            /// <summary>
-            /// Requires that all acknowledged entries exist, or were truncated in a later term.
-            /// </summary>
+            /// <summary>Requires that all acknowledged entries exist, or were truncated in a later term.</summary>
             public void ShouldBeIn(TestLog log, string when)
             {
                 log.Describe();

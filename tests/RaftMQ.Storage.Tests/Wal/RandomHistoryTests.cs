@@ -92,9 +92,7 @@ public sealed class RandomHistoryTests
         }
     }
 
-    /// <summary>
-    /// dotNext #292: a wrong offset at the end of a segment. All sizes around that end are tested.
-    /// </summary>
+    /// <summary>dotNext #292: a wrong offset at the end of a segment. All sizes around that end are tested.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(2_500)]

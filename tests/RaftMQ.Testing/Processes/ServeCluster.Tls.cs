@@ -11,8 +11,8 @@ public sealed partial class ServeCluster
     public Certificates Certificates => _certificates ?? throw new InvalidOperationException("the cluster has no TLS");
 
     /// <summary>
-    /// Starts the initial members with AMQP and with certificates from <c>raftmq secure init</c>, and waits for a leader. <see
-    /// cref="Nodes"/> log in with a node certificate, on a new connection for each request.
+    /// Starts the initial members with AMQP and with certificates from <c>raftmq secure init</c>, and waits for a leader.
+    /// <see cref="Nodes"/> log in with a node certificate, on a new connection for each request.
     /// </summary>
     public static async Task<ServeCluster> StartWithTlsAsync(
         int nodes = 3, int? initialMembers = null, params (string Name, string Value)[] environment)

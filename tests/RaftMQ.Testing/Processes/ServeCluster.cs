@@ -95,8 +95,8 @@ public sealed partial class ServeCluster : IDisposable
 
         await LeaderAsync(allMembers: true);
 
-        // The processes compile code for their first requests. On a busy machine this can take
-        // longer than an election timeout, and then another node is elected.
+        // The processes compile code for their first requests. On a busy machine this can take longer than an election timeout,
+        // and then another node is elected.
         await Task.WhenAll(Nodes.Select(node => node.TopicsAsync()));
         return await LeaderAsync(allMembers: true);
     }

@@ -5,9 +5,7 @@ using RaftMQ.Transport.Tests.Support;
 
 namespace RaftMQ.Transport.Tests.Handshakes;
 
-/// <summary>
-/// Nodes tell each other their cluster versions, and refuse incompatible ones (decision 14).
-/// </summary>
+/// <summary>Nodes tell each other their cluster versions, and refuse incompatible ones (decision 14).</summary>
 [Collection("loopback")]
 public sealed class ClusterVersionHandshakeTests
 {

@@ -7,8 +7,7 @@ using RaftMQ.Transport.Tests.Support;
 namespace RaftMQ.Transport.Tests.Handshakes;
 
 /// <summary>
-/// The table in PROTOCOL.md: which nodes are accepted by node 1 of cluster 42, when they connect or
-/// answer as node 2.
+/// The table in PROTOCOL.md: which nodes are accepted by node 1 of cluster 42, when they connect or respond as node 2.
 /// </summary>
 public sealed class HandshakeRulesTests
 {
@@ -51,8 +50,8 @@ public sealed class HandshakeRulesTests
     }
 
     /// <summary>
-    /// Each row: the newest version that this node supports, the version of its cluster, the same
-    /// for the peer, and the result. 0 stands for a node without a cluster.
+    /// Each row: the newest version that this node supports, the version of its cluster, the same for the peer, and the result. 0
+    /// stands for a node without a cluster.
     /// </summary>
     [Theory]
     [InlineData(1, 1, 1, 1, RefusalReason.None, null)]

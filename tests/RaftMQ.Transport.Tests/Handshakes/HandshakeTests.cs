@@ -33,9 +33,7 @@ public sealed class HandshakeTests
             .ShouldContain(new RecordedEvents.Reported(new ServerIdentity(ClusterId.None, uninitialised.Server)));
     }
 
-    /// <summary>
-    /// Otherwise members that lost their disks could create a second cluster with it.
-    /// </summary>
+    /// <summary>Otherwise members that lost their disks could create a second cluster with this node.</summary>
     [Fact]
     public async Task A_node_without_data_says_which_cluster_it_joins()
     {

@@ -12,8 +12,8 @@ using RaftMQ.Transport.Tests.Support;
 namespace RaftMQ.Transport.Tests.Links;
 
 /// <summary>
-/// The code that accepts peers gets connections with a changed preamble, handshake or frame. The
-/// links do not dial, because a changed handshake may name any address.
+/// The code that accepts peers gets connections with a changed preamble, handshake or frame. The links do not dial, because a
+/// changed handshake may name any address.
 /// </summary>
 public sealed class ChangedFrameTests
 {

@@ -8,9 +8,7 @@ using RaftMQ.Transport.Tests.Support;
 
 namespace RaftMQ.Transport.Tests.Links;
 
-/// <summary>
-/// Data that violates the protocol closes its connection and is logged. Nothing else is affected.
-/// </summary>
+/// <summary>Data that violates the protocol closes its connection and is logged. Nothing else is affected.</summary>
 [Collection("loopback")]
 public sealed class InvalidInputTests
 {
@@ -131,8 +129,7 @@ public sealed class InvalidInputTests
             connections.Add(await RawPeer.ConnectAsync(ports[1]));
         }
 
-        // The system chooses the order of the four. One is closed, and the other three still
-        // answer.
+        // The system chooses the order of the four connections. One is closed, and the other three still respond.
         Task<bool>[] closed = [.. connections.Select(connection => connection.IsClosedAsync())];
         Task<bool> first = await Task.WhenAny(closed);
         (await first).ShouldBeTrue();

@@ -45,8 +45,7 @@ public sealed class ReconnectTests
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
         await using TestNode node = TestNode.Start(One, ports);
 
-        // Nothing listens on port 2, and node 2 does not connect: the node must try again by
-        // itself.
+        // Nothing listens on port 2, and node 2 does not connect: the node must try again by itself.
         await UntilRefusedAsync(ports[2]);
         using Socket listener = Listen(ports[2]);
 

@@ -208,7 +208,7 @@ public sealed class SendQueueTests
         await slow.SendAsync(HandshakeMessage.Welcome(Two, Frames.Version1).Encode(withPreamble: true));
         var large = new BatchMessage(One.Server, Two.Server, new byte[100_000]);
 
-        // The buffers of the operating system take some megabytes at first.
+        // The buffers of the operating system hold some megabytes at first.
         Task closed = node.Log.UntilLine("to 2/66 ended", "nothing could be written for 0.5 s");
         int sent = 0;
         bool thirdIsReached = false;

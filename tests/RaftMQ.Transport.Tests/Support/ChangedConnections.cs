@@ -9,8 +9,8 @@ using RaftMQ.Transport.Handshakes;
 namespace RaftMQ.Transport.Tests.Support;
 
 /// <summary>
-/// Creates all that a node sends on a connection: preamble, hello and two frames. One of these
-/// parts is changed. Most changed frames get a correct length and checksum again.
+/// Creates all that a node sends on a connection: preamble, hello and two frames. One of these parts is changed. Most changed
+/// frames get a correct length and checksum again.
 /// </summary>
 internal sealed class ChangedConnections
 {

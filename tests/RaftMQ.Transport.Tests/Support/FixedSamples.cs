@@ -2,10 +2,10 @@ using CsCheck;
 
 namespace RaftMQ.Transport.Tests.Support;
 
-/// <summary>CsCheck's own sampling takes a new seed for each run, so a test could fail only sometimes.</summary>
+/// <summary>CsCheck's own sampling takes a new seed each time, which could make a test flaky.</summary>
 internal static class FixedSamples
 {
-    /// <summary>The same values in each run.</summary>
+    /// <summary>Returns the same values each time.</summary>
     public static IEnumerable<T> Samples<T>(this Gen<T> generator, int count)
     {
         var source = new PCG(1, 1);

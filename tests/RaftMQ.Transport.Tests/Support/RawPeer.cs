@@ -77,10 +77,7 @@ internal sealed class RawPeer : IDisposable
         }
     }
 
-    /// <summary>
-    /// Sends no more. To close the socket would also discard what it has sent, if it has not read
-    /// everything itself.
-    /// </summary>
+    /// <summary>Half-closes the connection. A full close would discard the sent data if this peer has unread input.</summary>
     public void EndSending() => _socket.Shutdown(SocketShutdown.Send);
 
     /// <summary>Ends the connection with a reset.</summary>

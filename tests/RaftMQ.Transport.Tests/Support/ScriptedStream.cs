@@ -1,9 +1,6 @@
 namespace RaftMQ.Transport.Tests.Support;
 
-/// <summary>
-/// A connection whose other end sends fixed bytes in pieces of a fixed size, and ignores what it
-/// receives.
-/// </summary>
+/// <summary>A connection whose other end sends fixed bytes in pieces of a fixed size, and ignores what it receives.</summary>
 internal sealed class ScriptedStream(ReadOnlyMemory<byte> script, int pieceBytes = int.MaxValue) : Stream
 {
     private ReadOnlyMemory<byte> _rest = script;

@@ -28,8 +28,8 @@ internal sealed class TestNode : IAsyncDisposable
         new(new NodeId(node), incarnation == 0 ? 100 + node : incarnation);
 
     /// <summary>
-    /// Returns ports that were free a moment ago. The classes that use them belong to one
-    /// collection, so that they run one after the other.
+    /// Returns ports that were free a moment ago. The classes that use them belong to one collection, so that they run one after
+    /// the other.
     /// </summary>
     public static IReadOnlyDictionary<uint, int> FreePorts(params uint[] nodes) =>
         nodes.ToDictionary(node => node, _ => Testing.FreePorts.Take());

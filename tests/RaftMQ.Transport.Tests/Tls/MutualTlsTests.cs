@@ -12,7 +12,7 @@ using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Transport.Tests.Tls;
 
-/// <summary>Only a node with a node certificate may talk to another one.</summary>
+/// <summary>Only a peer with a node certificate may talk to a node.</summary>
 [Collection("loopback")]
 public sealed class MutualTlsTests
 {
@@ -160,7 +160,7 @@ public sealed class MutualTlsTests
         });
     }
 
-    /// <summary>Sends the hello of node 2 to node 1, and returns whether it is answered.</summary>
+    /// <summary>Sends the hello of node 2 to node 1, and returns whether node 1 responds.</summary>
     private async Task<bool> IsWelcomeAsync(SslClientAuthenticationOptions options)
     {
         using RawPeer peer = await RawPeer.ConnectAsync(_ports[1]);

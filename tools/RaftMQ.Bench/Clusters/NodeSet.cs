@@ -4,8 +4,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// A cluster in which each node is a child process, so that it can be killed, restarted and
-/// inspected. All limits are at their maximum, so that a large backlog is not refused.
+/// A cluster in which each node is a child process, so that it can be killed, restarted and inspected. All limits are at their
+/// maximum, so that a large backlog is not refused.
 /// </summary>
 internal sealed class NodeSet : IStarted
 {

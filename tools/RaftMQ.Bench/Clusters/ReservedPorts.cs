@@ -4,9 +4,8 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// Loopback ports that the system has chosen. They are held until the nodes need them. The system
-/// prefers odd ports for listeners and even ports for outgoing connections. So a restarted node
-/// finds its port free.
+/// Loopback ports that the system has chosen. They are held until the nodes need them. The system prefers odd ports for listeners
+/// and even ports for outgoing connections. So a restarted node finds its port free.
 /// </summary>
 internal sealed class ReservedPorts : IDisposable
 {

@@ -3,8 +3,7 @@ using RaftMQ.Bench.Measures;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// One node in a process of its own (<c>raftmq serve</c>), which can be killed and started again on
-/// the same folder and port.
+/// One node in a process of its own (<c>raftmq serve</c>), which can be killed and started again on the same folder and port.
 /// </summary>
 /// <param name="port">The client port.</param>
 /// <param name="configuration">The path of the configuration file.</param>
@@ -35,8 +34,8 @@ internal sealed class ServedNode(string program, int id, int port, string config
     /// <summary>Starts the node with the data in its folder.</summary>
     public void Start()
     {
-        // A supervised node ends when its standard input closes, so it never outlives this process.
-        // The executable starts faster than `dotnet raftmq.dll`.
+        // A supervised node ends when its standard input closes, so it never outlives this process. The executable starts faster
+        // than `dotnet raftmq.dll`.
         _process = Interruption.Undo(() => new ChildProcess(program, ["serve", "--config", configuration, "--supervised"]));
     }
 

@@ -9,8 +9,7 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>catch-up</c>: measures how fast a follower catches up after an absence, compared with the
-/// speed of its disk.
+/// <c>catch-up</c>: measures how fast a follower catches up after an absence, compared with the speed of its disk.
 /// </summary>
 internal static class CatchUpCommand
 {

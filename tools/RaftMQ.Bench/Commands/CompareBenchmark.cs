@@ -41,8 +41,8 @@ internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeS
     }
 
     /// <summary>
-    /// The latency of a virtual machine changes by a factor of three within minutes. So both
-    /// clusters run at the same time, and get the load in turn.
+    /// The latency of a virtual machine changes by a factor of three within minutes. So both clusters run at the same time, and
+    /// get the load in turn.
     /// </summary>
     public Task CompareLatencyAsync(ComparedBroker ours, ComparedBroker theirs) =>
         WithClusterAsync(ours, first => WithClusterAsync(theirs, async second =>

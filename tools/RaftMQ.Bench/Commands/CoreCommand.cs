@@ -29,8 +29,7 @@ internal static class CoreCommand
     {
         var trio = new CoreTrio();
 
-        // All proposals share one payload. In a server the request allocates it, so its cost is
-        // reported separately.
+        // All proposals share one payload. In a server the request allocates it, so its cost is reported separately.
         byte[] payload = new byte[PayloadBytes];
         Run(trio, payload, batch, TimeSpan.FromSeconds(2));
         long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();

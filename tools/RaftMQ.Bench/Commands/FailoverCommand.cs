@@ -213,8 +213,7 @@ internal static class FailoverCommand
     }
 
     /// <summary>
-    /// A cluster of three survives one failure at a time. So the next kill waits until the
-    /// restarted node has caught up.
+    /// A cluster of three survives one failure at a time. So the next kill waits until the restarted node has caught up.
     /// </summary>
     private static void WaitUntilCaughtUp(Cluster cluster)
     {

@@ -8,8 +8,7 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>links</c>: measures round trip and throughput of the peer protocol, compared with a raw
-/// loopback round trip.
+/// <c>links</c>: measures round trip and throughput of the peer protocol, compared with a raw loopback round trip.
 /// </summary>
 internal static class LinksCommand
 {

@@ -157,8 +157,7 @@ internal static class RestartCommand
     }
 
     /// <summary>
-    /// Whether a GET succeeds. GET /topic is a linearizable read, so it needs a leader and a node
-    /// that has caught up.
+    /// Whether a GET succeeds. GET /topic is a linearizable read, so it needs a leader and a node that has caught up.
     /// </summary>
     private static bool HasResponse(int port, string target)
     {

@@ -35,8 +35,8 @@ internal static class StreamsCommand
             using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));
             using NodeSet second = Start(program, Path.Combine(folder.Path, "second"), arguments.GetValue(queues));
 
-            // The runtime optimises a method after 30 calls, and a node takes one sample a second.
-            // So both clusters have streams during the whole warm-up.
+            // The runtime optimises a method after 30 calls, and a node takes one sample a second. So both clusters have streams
+            // during the whole warm-up.
             var round = TimeSpan.FromSeconds((double)arguments.GetValue(warmUp) / WarmUpRounds);
             for (int i = 0; i < WarmUpRounds; i++)
             {

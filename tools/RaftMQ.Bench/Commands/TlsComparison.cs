@@ -6,8 +6,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>--tls</c>: the same load on a cluster with clear text and on one with TLS on all ports. With
-/// TLS, the clients log in with a password.
+/// <c>--tls</c>: the same load on a cluster with clear text and on one with TLS on all ports. With TLS, the clients log in with a
+/// password.
 /// </summary>
 /// <param name="server">The path of raftmq.dll.</param>
 /// <param name="nodes">The number of nodes in each cluster.</param>

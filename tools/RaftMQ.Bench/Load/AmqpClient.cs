@@ -7,8 +7,8 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// The stock client of RabbitMQ, used as its documentation says: one connection, one channel,
-/// persistent messages, a confirm for each.
+/// The stock client of RabbitMQ, used as its documentation says: one connection, one channel, persistent messages, a confirm for
+/// each.
 /// </summary>
 internal sealed class AmqpClient : IAsyncDisposable
 {

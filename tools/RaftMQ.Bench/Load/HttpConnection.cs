@@ -11,8 +11,8 @@ namespace RaftMQ.Bench.Load;
 internal readonly record struct ParsedResponse(int Status, ReadOnlyMemory<byte> Body, bool IsLast);
 
 /// <summary>
-/// One HTTP/1.1 keep-alive connection with blocking calls. It parses only status line,
-/// Content-Length and body, so that the load generator uses little processor time.
+/// One HTTP/1.1 keep-alive connection with blocking calls. It parses only status line, Content-Length and body, so that the load
+/// generator uses little processor time.
 /// </summary>
 internal sealed class HttpConnection : IDisposable
 {

@@ -27,8 +27,8 @@ internal sealed class Writers : IDisposable
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// After this time a writer returns to its own node. If all writers used one node, a pause of
-    /// that node would look like a pause of the cluster.
+    /// After this time a writer returns to its own node. If all writers used one node, a pause of that node would look like a
+    /// pause of the cluster.
     /// </summary>
     private static readonly TimeSpan AwayFromHome = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMilliseconds(5);
@@ -106,8 +106,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The requests that failed after a moment. A refused connection does not count: nothing was
-    /// sent, and the writer uses the next node.
+    /// The requests that failed after a moment. A refused connection does not count: nothing was sent, and the writer uses the
+    /// next node.
     /// </summary>
     public IReadOnlyList<Failure> FailuresAfter(long moment)
     {
@@ -155,8 +155,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// Each writer keeps its offset from the others and skips missed turns. Otherwise all would
-    /// send at the same moment after a delay, and the gaps would look like pauses of the cluster.
+    /// Each writer keeps its offset from the others and skips missed turns. Otherwise all would send at the same moment after a
+    /// delay, and the gaps would look like pauses of the cluster.
     /// </summary>
     private static long NextTurn(long turn, long pace)
     {

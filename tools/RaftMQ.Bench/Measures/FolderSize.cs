@@ -17,8 +17,7 @@ internal static class FolderSize
             }
             catch (FileNotFoundException)
             {
-                // The file was deleted or renamed. A renamed file is counted in this sample or the
-                // next.
+                // The file was deleted or renamed. A renamed file is counted in this sample or the next.
                 continue;
             }
         }

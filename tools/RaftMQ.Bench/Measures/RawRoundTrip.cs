@@ -6,8 +6,7 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// A raw loopback round trip: 64 bytes between two threads with blocking calls. It is the baseline
-/// for the figures of links.
+/// A raw loopback round trip: 64 bytes between two threads with blocking calls. It is the baseline for the figures of links.
 /// </summary>
 internal static class RawRoundTrip
 {

@@ -6,8 +6,8 @@ namespace RaftMQ.Bench.Measures;
 internal sealed record SizeSample(double Seconds, IReadOnlyList<long> Bytes);
 
 /// <summary>
-/// Sizes over time, in bounded memory. When the series is full, neighbouring samples are merged.
-/// The higher sizes remain, so no peak is lost.
+/// Sizes over time, in bounded memory. When the series is full, neighbouring samples are merged. The higher sizes remain, so no
+/// peak is lost.
 /// </summary>
 internal sealed class SizeSeries
 {

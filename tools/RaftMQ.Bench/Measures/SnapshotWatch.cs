@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Detects when a node writes a snapshot, by the temporary file in its folder (Storage/FORMAT.md).
-/// Compare the epochs before and after an operation to see whether it overlapped a snapshot.
+/// Detects when a node writes a snapshot, by the temporary file in its folder (Storage/FORMAT.md). Compare the epochs before and
+/// after an operation to see whether it overlapped a snapshot.
 /// </summary>
 internal sealed class SnapshotWatch : IDisposable
 {

@@ -4,8 +4,7 @@ using System.Globalization;
 namespace RaftMQ.Bench.Reports;
 
 /// <summary>
-/// Shows progress on one line of a terminal, and erases it at the end. Shows nothing if standard
-/// error is not a terminal.
+/// Shows progress on one line of a terminal, and erases it at the end. Shows nothing if standard error is not a terminal.
 /// </summary>
 internal sealed class Progress : IDisposable
 {

@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// Executes the steps of one program in a virtual host of its own, and observes the broker. Channel 3 is on a second
-/// connection. A step opens its channel and its connection if they are closed.
+/// Executes the steps of one program in a virtual host of its own, and observes the broker. Channel 3 is on a second connection.
+/// A step opens its channel and its connection if they are closed.
 /// </summary>
 /// <param name="copyPauseMs">The time between the copies of one publish. With 0 they are sent together.</param>
 internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) : IAsyncDisposable

@@ -22,8 +22,8 @@ internal enum Feature
 }
 
 /// <summary>
-/// Makes a program from a seed: declarations, random steps, and a consumer for each queue that drains it. Any sequence of
-/// steps is a valid program, so the generator needs only a rough idea of the broker's state.
+/// Makes a program from a seed: declarations, random steps, and a consumer for each queue that drains it. Any sequence of steps
+/// is a valid program, so the generator needs only a rough idea of the broker's state.
 /// </summary>
 internal sealed partial class Generator
 {

@@ -1,8 +1,8 @@
 namespace RaftMQ.Conformance.Programs;
 
 /// <summary>
-/// One line of a recording: a step of the client, or an event from the broker. Most are AMQP methods, such as
-/// <c>1 basic.get queue=q0 no-ack</c>. A missing field is false, 0 or empty.
+/// One line of a recording: a step of the client, or an event from the broker. Most are AMQP methods, such as <c>1 basic.get
+/// queue=q0 no-ack</c>. A missing field is false, 0 or empty.
 /// </summary>
 /// <param name="Channel">0 for the management API and for the state of a queue.</param>
 internal sealed record Method(int Channel, string Name, Table Fields)

@@ -1,8 +1,8 @@
 namespace RaftMQ.Playground.Stories;
 
 /// <summary>
-/// Figure 8 of the paper (§5.4.2). Cut links decide who can win each election. A message carries
-/// one entry here, so that an old entry can arrive without the new leader's own entry.
+/// Figure 8 of the paper (§5.4.2). Cut links decide who can win each election. A message carries one entry here, so that an old
+/// entry can arrive without the new leader's own entry.
 /// </summary>
 internal static class FigureEight
 {

@@ -3,8 +3,8 @@ using RaftMQ.Replica;
 namespace RaftMQ.Playground.Stories;
 
 /// <summary>
-/// A guided story. It only does what a visitor can do, waits for conditions, and checks claims
-/// against the cluster. An instance is played once, because its steps may share variables.
+/// A guided story. It only does what a visitor can do, waits for conditions, and checks claims against the cluster. An instance
+/// is played once, because its steps may share variables.
 /// </summary>
 /// <param name="Name">The name in the address.</param>
 /// <param name="Nodes">The size of the cluster.</param>

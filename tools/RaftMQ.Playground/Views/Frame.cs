@@ -1,8 +1,8 @@
 namespace RaftMQ.Playground.Views;
 
 /// <summary>
-/// Everything that the page shows at one time. Times are simulated microseconds. The scripts in
-/// RaftMQ.Playground.Browser read it as JSON.
+/// Everything that the page shows at one time. Times are simulated microseconds. The scripts in RaftMQ.Playground.Browser read it
+/// as JSON.
 /// </summary>
 internal sealed record Frame
 {

@@ -4,8 +4,7 @@ using System.Text;
 namespace RaftMQ.Playground.Views;
 
 /// <summary>
-/// Writes JSON. System.Text.Json is not used, because its first call took a fifth of the time that
-/// the page needs to load.
+/// Writes JSON. System.Text.Json is not used, because its first call took a fifth of the time that the page needs to load.
 /// </summary>
 internal sealed class JsonText
 {

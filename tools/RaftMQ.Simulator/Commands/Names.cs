@@ -1,8 +1,7 @@
 namespace RaftMQ.Simulator.Commands;
 
 /// <summary>
-/// The names of fault kinds and profiles on the command line. They are not case-sensitive, and
-/// numbers are not allowed.
+/// The names of fault kinds and profiles on the command line. They are not case-sensitive, and numbers are not allowed.
 /// </summary>
 internal static class Names
 {

@@ -6,15 +6,15 @@ using RaftMQ.Broker.Security;
 namespace RaftMQ.Server.Tests.Http.Changed;
 
 /// <summary>
-/// All routes get requests with a changed request line, header, credential or body. None may cause
-/// an internal error, hang, or take much memory.
+/// All routes get requests with a changed request line, header, credential or body. None may cause an internal error, hang, or
+/// take much memory.
 /// </summary>
 public sealed partial class ChangedRequestTests
 {
     private const int MaxAllocatedBytes = 16 * 1024 * 1024;
     private const int InputsPerNode = 20_000;
 
-    /// <summary>Requests delete and change what others need, so it is created again.</summary>
+    /// <summary>Requests delete and change resources that later requests need, so the setup is repeated.</summary>
     private const int InputsPerSetup = 100;
 
     private const string Guest = "Basic Z3Vlc3Q6Z3Vlc3Q=";

@@ -26,8 +26,8 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Server.Tests.Http.Changed;
 
 /// <summary>
-/// The real listener and HTTP API with a fake node. Connections are pipes in memory, because each
-/// invalid request ends its connection, and millions of sockets would take too long.
+/// The real listener and HTTP API with a fake node. Connections are pipes in memory, because each invalid request ends its
+/// connection, and millions of sockets would take too long.
 /// </summary>
 internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
 {
@@ -82,7 +82,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
     }
 
     /// <summary>Sends bytes on a new connection, and then closes its sending side.</summary>
-    /// <returns>All answers, when the server has closed the connection.</returns>
+    /// <returns>All responses, when the server has closed the connection.</returns>
     public async Task<string> ExchangeAsync(byte[] request)
     {
         (Pipe input, Pipe output) = (new Pipe(Unlimited), new Pipe(Unlimited));
@@ -139,8 +139,8 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
     }
 
     /// <summary>
-    /// Keeps all steps that serve a connection. They need Kestrel's memory pool and internal
-    /// features, which one real connection provides.
+    /// Keeps all steps that serve a connection. They need Kestrel's memory pool and internal features, which one real connection
+    /// provides.
     /// </summary>
     private ConnectionDelegate KeepPipeline(ConnectionDelegate next)
     {
@@ -152,7 +152,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
         };
     }
 
-    /// <summary>An event stream ends only when its client goes. Here it goes at once.</summary>
+    /// <summary>An event stream ends only when its client disconnects. Here the client disconnects at once.</summary>
     private static Task LeaveEventStream(HttpContext context, RequestDelegate next)
     {
         context.Response.OnStarting(() =>

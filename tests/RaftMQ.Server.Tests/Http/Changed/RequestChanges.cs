@@ -3,11 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Server.Tests.Http.Changed;
 
-/// <summary>
-/// Changes the request line, the headers or the body of a request. In these texts each character is
-/// one byte.
-/// </summary>
-/// <param name="random">The random source.</param>
+/// <summary>Changes the request line, the headers or the body of a request. In these texts each character is one byte.</summary>
 /// <param name="credentials">Valid values of the header Authorization.</param>
 internal sealed partial class RequestChanges(Random random, string[] credentials)
 {
@@ -125,7 +121,7 @@ internal sealed partial class RequestChanges(Random random, string[] credentials
     [GeneratedRegex("""(?<=[:\[,])(?:"[^"]*"(?!:)|[\w.]+(?=[,}\]]))""")]
     private static partial Regex JsonValue();
 
-    /// <summary>An object or an array that contains no other one of its kind.</summary>
+    /// <summary>An object that contains no object, or an array that contains no array.</summary>
     [GeneratedRegex(@"\{[^{}]*\}|\[[^\[\]]*\]")]
     private static partial Regex JsonGroup();
 
