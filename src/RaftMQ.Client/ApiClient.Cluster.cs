@@ -109,7 +109,7 @@ public sealed partial class ApiClient
         ClusterReport cluster = found.Report;
         if (unreached.IsExhausted(found))
         {
-            throw new CommandFailedException(found.ExitCode, $"node {cluster.Leader} leads, but {found.Unreached}");
+            throw new CommandFailedException(found.ExitCode, $"node {cluster.Leader} is the leader: {found.Unreached}");
         }
 
         if (isDoneUnder is not null && cluster.Leader != cluster.Node)

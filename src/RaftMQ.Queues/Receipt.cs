@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues;
 
 /// <summary>Identifies one delivery of one message of a queue.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
@@ -243,6 +244,7 @@ public sealed class PeerNetwork : IPeerNetwork
         thread.Start();
     }
 
+    [SuppressMessage("Usage", "VSTHRD002", Justification = "The thread belongs to this connection.")]
     private void ServeOnThisThread(Acceptor acceptor, Socket socket, TaskCompletionSource ended)
     {
         try

@@ -193,7 +193,8 @@ internal sealed class Accounting(
         }
     }
 
-    private static string OutcomeOf(NodeResponse response) => response.IsDone ? Acked : response.MayHaveHappened ? Unknown : NotDone;
+    private static string OutcomeOf(NodeResponse response) =>
+        response.IsDone ? Acked : response.MayHaveHappened ? Unknown : NotDone;
 
     /// <summary>Publishes with a key, and retries on any node until the outcome is known.</summary>
     private async Task<string> PublishWithKeyAsync(string message, NodeChoice nodeChoice)

@@ -182,7 +182,8 @@ public sealed class ClassroomTests : IDisposable
     }
 
     /// <summary>Retries if there was an election meanwhile, as on a busy machine.</summary>
-    private async Task<(NodeClient Leader, NodeResponse[] Responses)> AskAFollowerAsync(Func<NodeClient, Task<NodeResponse[]>> ask)
+    private async Task<(NodeClient Leader, NodeResponse[] Responses)> AskAFollowerAsync(
+        Func<NodeClient, Task<NodeResponse[]>> ask)
     {
         (NodeClient Leader, NodeResponse[] Responses) responded = default;
         await Eventually.TrueAsync(

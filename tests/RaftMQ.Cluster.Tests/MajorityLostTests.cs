@@ -152,7 +152,7 @@ public sealed class MajorityLostTests
         await process.Process.StandardInput.WriteAsync(typed);
         process.Process.StandardInput.Close();
         int code = await process.ExitAsync();
-        return (code, process.Output.Trim().Count(letter => letter == '\n') == 0);
+        return (code, !process.Output.Trim().Contains('\n'));
     }
 
     private static string MessageOf(int number) => $"{number} {new string('x', 20_000)}";

@@ -144,7 +144,7 @@ public sealed class MembershipChangeTests
         }
 
         unreachable.ShouldBe(6);
-        said.ShouldContain("cannot be asked");
+        said.ShouldContain("cannot connect to");
         said.ShouldContain("name another node with --url");
     }
 

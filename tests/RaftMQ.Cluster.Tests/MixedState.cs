@@ -50,7 +50,8 @@ internal static class MixedState
 
     private static async Task<string?> ReceiveAsync(NodeClient node, string queue)
     {
-        string response = await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
+        string response =
+            await SendAsync(node, HttpMethod.Post, $"queues/{queue}/receive?", new { visibilityTimeoutMs = HourMs });
         return JsonElement.Parse(response).GetProperty("messages")[0].GetProperty("receipt").GetString();
     }
 

@@ -233,12 +233,14 @@ public sealed class OperationKillTests
 
             // The first attempt has settled the message, and its response was lost.
             bool isSettled = path.EndsWith("/settle", StringComparison.Ordinal) && response.Reason == "stale-receipt";
-            (response.IsDone || isSettled).ShouldBeTrue($"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
+            (response.IsDone || isSettled)
+                .ShouldBeTrue($"{method} {path}: {response.Status} {response.Body}\n{cluster.Outputs()}");
             return JsonElement.Parse(response.Body);
         }
 
         /// <summary>Returns null if the request may need a retry.</summary>
-        private static async Task<NodeResponse?> TryAsync(NodeClient node, HttpMethod method, string path, object? body, string key)
+        private static async Task<NodeResponse?> TryAsync(
+            NodeClient node, HttpMethod method, string path, object? body, string key)
         {
             try
             {

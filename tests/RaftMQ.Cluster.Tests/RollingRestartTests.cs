@@ -96,7 +96,8 @@ public sealed class RollingRestartTests
     /// the connection is refused. Reconnecting alone is not enough: a connection may be in the accept queue when the listener
     /// closes, and then the outcome of its request is unknown.
     /// </summary>
-    private async Task AskAsync(NodeClient[] nodes, int client, Func<NodeClient, int, Task<NodeResponse>> ask, CancellationToken stop)
+    private async Task AskAsync(
+        NodeClient[] nodes, int client, Func<NodeClient, int, Task<NodeResponse>> ask, CancellationToken stop)
     {
         for (int at = client, number = 0; !stop.IsCancellationRequested; number++)
         {

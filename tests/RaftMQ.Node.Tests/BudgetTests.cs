@@ -154,7 +154,8 @@ public sealed class BudgetTests
         await cluster[1].SubmitAsync(receive, Never);
         OperationResult refused = await cluster[1].SubmitAsync(receive, Never);
 
-        (refused.Outcome, refused.Limit).ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 100_000)));
+        (refused.Outcome, refused.Limit)
+            .ShouldBe((RequestOutcome.Overloaded, new LimitReached(NodeLimit.ReceivedBytes, 100_000)));
         (await cluster[1].ConsumeAsync("small")).Length.ShouldBe(500);
         cluster[1].Release(first);
         (await cluster[1].ConsumeAsync("large")).Length.ShouldBe(50_000);

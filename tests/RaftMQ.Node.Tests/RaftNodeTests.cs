@@ -36,10 +36,14 @@ public sealed class RaftNodeTests
             cluster[(uint)(i % 3) + 1]
                 .SubmitAsync(Ask.Publish("orders", BitConverter.GetBytes(i)), Never).AsTask()));
 
-        ulong applied = cluster[leader].Status.AppliedIndex.Value;
-        await TestCluster.EventuallyAsync(() => cluster.Ids.All(id => cluster[id].Status.AppliedIndex.Value == applied));
-        cluster.Ids.Select(id => cluster[id].Status.StateHash).Distinct().Count().ShouldBe(1);
-        cluster[leader].Status.MessageCount.ShouldBe(200);
+        // A node publishes its status after it has responded, so the leader's status may still be behind.
+        NodeStatus[] statuses = [];
+        await TestCluster.EventuallyAsync(() =>
+        {
+            statuses = [.. cluster.Ids.Select(id => cluster[id].Status)];
+            return statuses.All(status => status.MessageCount == 200 && status.AppliedIndex == statuses[0].AppliedIndex);
+        });
+        statuses.Select(status => status.StateHash).Distinct().Count().ShouldBe(1);
     }
 
     [Fact]

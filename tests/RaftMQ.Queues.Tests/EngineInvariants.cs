@@ -164,7 +164,8 @@ internal sealed class EngineInvariants
             foreach (Delivery delivery in results.Deliveries)
             {
                 Consumer? consumer = engine.State.Consumers.Find(delivery.Holder);
-                (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Prefetch).ShouldBeTrue(
+                (consumer is null || consumer.IsCancelled || consumer.IsMetered || consumer.Held <= consumer.Prefetch)
+                    .ShouldBeTrue(
                     "Q5: no consumer gets more than its credit");
             }
         }

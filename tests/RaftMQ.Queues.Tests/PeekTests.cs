@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.Tests;
 
 /// <summary>Reading messages without receiving them.</summary>

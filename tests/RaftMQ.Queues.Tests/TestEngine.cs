@@ -121,7 +121,8 @@ internal sealed class TestEngine
     /// <summary>Subscribes a consumer of session 1, and returns its id.</summary>
     public ulong Subscribe(string queue, uint consumer, int prefetch, uint session = 1, long priority = 0)
     {
-        Do(new Subscribe(QueueName.Of(queue), consumer, session, prefetch) { Priority = priority }).Refusal.ShouldBe(Refusal.None);
+        Do(new Subscribe(QueueName.Of(queue), consumer, session, prefetch) { Priority = priority }).Refusal
+            .ShouldBe(Refusal.None);
         return Holder.Of(Run, consumer);
     }
 

@@ -41,7 +41,8 @@ public sealed class SingleSeedTests
         // The failure needs a crash, a partition and 137 events. With fewer than 50 events another invariant is broken, which
         // does not count.
         static SimulationResult MakeRun(SimulationOptions options) =>
-            options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition) ? StubSimulations.Passing(options)
+            options.Without.Contains(FaultKind.Crash) || options.Without.Contains(FaultKind.Partition)
+                ? StubSimulations.Passing(options)
             : options.Events >= 137 ? StubSimulations.Failing(options)
             : options.Events < 50 ? StubSimulations.Failing(options, "I1")
             : StubSimulations.Passing(options);

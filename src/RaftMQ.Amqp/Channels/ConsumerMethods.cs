@@ -32,7 +32,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         AmqpMethod.BasicConsume => ConsumeAsync(payload),
         AmqpMethod.BasicCancel => CancelAsync(payload),
         AmqpMethod.BasicGet => GetAsync(payload),
-        AmqpMethod.BasicRecover or AmqpMethod.BasicRecoverAsync => Recover(method, payload),
+        AmqpMethod.BasicRecover or AmqpMethod.BasicRecoverAsync => RecoverAsync(method, payload),
         AmqpMethod.BasicCancelOk => ValueTask.CompletedTask,
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
@@ -267,7 +267,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     }
 
     /// <summary>Returns all messages that the client has not settled.</summary>
-    private ValueTask Recover(AmqpMethod method, ReadOnlyMemory<byte> payload)
+    private ValueTask RecoverAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         if ((new ArgumentReader(payload).Octet() & 1) == 0)
         {

@@ -142,7 +142,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     {
         try
         {
-            while (Take() is { } work)
+            while (TakeAsync() is { } work)
             {
                 await work;
                 while (_next < _taken.Count)
@@ -204,7 +204,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     }
 
     /// <returns>A task that ends when items are taken or wait; null after <see cref="Complete"/>.</returns>
-    private Task? Take()
+    private Task? TakeAsync()
     {
         lock (_gate)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using RaftMQ.Broker.Status;
 using RaftMQ.Node;
@@ -51,6 +52,7 @@ internal sealed class MessageTotals(IQueueService queues)
         _last = await ReadAsync(state => new Reading(state.Totals(), state.Unroutable)) ?? new Reading(null, 0);
 
     /// <summary>May block: an exporter cannot await, and collects on its own thread.</summary>
+    [SuppressMessage("Usage", "VSTHRD002", Justification = "An exporter cannot await.")]
     private Reading Current()
     {
         if (_last is not { } last || Environment.TickCount64 - last.AtMs > FreshMs)

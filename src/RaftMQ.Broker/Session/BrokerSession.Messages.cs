@@ -169,7 +169,7 @@ public sealed partial class BrokerSession
             SkipsDeletedQueues = IsOpen,
         };
         QueueRequest request = Encode(transaction, StoredKeyOf(key));
-        OperationResult committed = Accept(await (_pause?.CommitAsync(Submit, bytes) ?? Submit()), OfRefusedPart);
+        OperationResult committed = Accept(await (_pause?.CommitAsync(SubmitOnceAsync, bytes) ?? SubmitOnceAsync()), OfRefusedPart);
         foreach (Settle settle in transaction.Settles)
         {
             _deadLetters?.OnSettled(settle, Task.CompletedTask);
@@ -178,7 +178,7 @@ public sealed partial class BrokerSession
         return [.. committed.Published.Select(
             reply => new PublishResult(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate))];
 
-        ValueTask<OperationResult> Submit() => SubmitAsync(request, Aborted);
+        ValueTask<OperationResult> SubmitOnceAsync() => SubmitAsync(request, Aborted);
 
         Problem? OfRefusedPart(in OperationResult result)
         {

@@ -105,19 +105,22 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            throw Refused(limit.IsCancellationRequested
-                ? $"has sent nothing for {timeout.TotalSeconds} s; name another node with --url"
-                : $"cannot be asked: {ConnectionText.TimeoutOf(node)}; name another node with --url");
+            throw limit.IsCancellationRequested
+                ? Refused($"has sent nothing for {timeout.TotalSeconds} s; name another node with --url")
+                : Unreachable($"{ConnectionText.TimeoutOf(node)}; name another node with --url");
         }
         catch (HttpRequestException failure)
         {
-            throw Refused($"cannot be asked: {ConnectionText.Of(failure, node, credentials)}");
+            throw Unreachable(ConnectionText.Of(failure, node, credentials));
         }
         catch (IOException failure)
         {
             throw Refused($"ended the connection: {failure.Message.TrimEnd('.')}");
         }
     }
+
+    private CommandFailedException Unreachable(string why) =>
+        new(ExitCode.ClusterRefused, $"cannot connect to {node.GetLeftPart(UriPartial.Authority)}: {why}");
 
     private CommandFailedException Refused(string what) =>
         new(ExitCode.ClusterRefused, $"{node.GetLeftPart(UriPartial.Authority)} {what}");

@@ -49,7 +49,7 @@ internal sealed class BindingRoutes(HttpService service)
         return binding => binding.Exchange == source && binding.Target == target && binding.ToExchange == toExchange;
     }
 
-    private async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
+    private static async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
         IEnumerable<(BindingInfo Item, string Host)> found = await context.ListByHostAsync(
             host => context.Session().ListBindingsAsync(host, isWanted, includeImplicit: true), binding => binding.VirtualHost);
@@ -95,14 +95,14 @@ internal sealed class BindingRoutes(HttpService service)
     }
 
     /// <summary>Clients encode the key once or twice.</summary>
-    private Task<BindingInfo> FindByKeyAsync(HttpContext context)
+    private static Task<BindingInfo> FindByKeyAsync(HttpContext context)
     {
         string key = context.RouteText("key");
         return FindAsync(context, binding =>
             QueueJson.KeyOf(binding) == key || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key));
     }
 
-    private async Task<BindingInfo> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
+    private static async Task<BindingInfo> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
         uint host = (await context.HostAsync()).Id;
         Func<BindingInfo, bool> isBetween = FilterOf(context);

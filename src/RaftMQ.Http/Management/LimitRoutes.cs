@@ -95,7 +95,7 @@ internal sealed class LimitRoutes(HttpService service)
     private static JsonObject Describe(VirtualHostInfo host, string hostName) =>
         new() { ["value"] = Describe(host.Limits), ["vhost"] = hostName };
 
-    private async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
+    private static async Task ListHostsAsync(HttpContext context, Func<VirtualHostInfo, string, JsonObject> describe)
     {
         IEnumerable<VirtualHostInfo> limited = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any());
         ManagementResponse.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));

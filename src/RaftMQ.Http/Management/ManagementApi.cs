@@ -29,6 +29,6 @@ internal static class ManagementApi
         new PolicyRoutes(service, isOperator: true).Map(api);
         new ConnectionRoutes(service).Map(api);
         new DefinitionRoutes(service).Map(api);
-        api.Map("/{**path}", ManagementFrame.RespondNotFound).Requires(Requirement.User);
+        api.Map("/{**path}", ManagementFrame.RespondNotFoundAsync).Requires(Requirement.User);
     }
 }

@@ -20,7 +20,7 @@ internal static class ManagementFrame
     }
 
     /// <summary>Responds to a request for an unknown path.</summary>
-    public static Task RespondNotFound(HttpContext context) =>
+    public static Task RespondNotFoundAsync(HttpContext context) =>
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
 

@@ -82,7 +82,7 @@ internal sealed class MessageRoutes(HttpService service)
     }
 
     /// <summary>People ask for a huge count to see all messages. That works while the queue has few enough.</summary>
-    private async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
+    private static async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {
         const int Most = BrokerSession.MaxReceivedMessages;
         bool isTooMany = wanted > Most && (await context.Session().FindQueueAsync(name))?.Ready > Most;

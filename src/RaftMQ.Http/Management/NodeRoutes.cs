@@ -34,46 +34,46 @@ internal sealed class NodeRoutes(HttpService service)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
-        routes.MapRead("/cluster-name", context => Respond(context, new JsonObject { ["name"] = ClusterName() }))
+        routes.MapRead("/cluster-name", context => RespondAsync(context, new JsonObject { ["name"] = ClusterName() }))
             .Requires(Requirement.User);
         routes.MapRead("/nodes", async context =>
             await ManagementResponse.SendAsync(context, await NodesAsync(context), node => (string)node["name"]!, node => node))
             .Requires(Requirement.Monitor with { NeedsNoLeader = true });
         routes.MapRead("/nodes/{node}", GetNodeAsync).Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        routes.MapRead("/feature-flags", context => Respond(context, new JsonArray(
+        routes.MapRead("/feature-flags", context => RespondAsync(context, new JsonArray(
             [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])))
             .Requires(Requirement.User);
         routes.MapRead("/aliveness-test/{vhost}", async context =>
         {
             await context.HostAsync();
-            await CheckHealth(context);
+            await CheckHealthAsync(context);
         }).Requires(Requirement.SeesVirtualHost);
-        routes.MapRead("/healthchecks/node", CheckHealth).Requires(Requirement.User with { NeedsNoLeader = true });
+        routes.MapRead("/healthchecks/node", CheckHealthAsync).Requires(Requirement.User with { NeedsNoLeader = true });
         routes.MapRead("/health/checks/alarms", CheckAlarmsAsync).Requires(Requirement.User with { NeedsNoLeader = true });
-        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificates)
+        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificatesAsync)
             .Requires(Requirement.User with { NeedsNoLeader = true });
         foreach (string check in _checks)
         {
-            routes.MapRead("/health/checks/" + check, CheckHealth).Requires(Requirement.User with { NeedsNoLeader = true });
+            routes.MapRead("/health/checks/" + check, CheckHealthAsync).Requires(Requirement.User with { NeedsNoLeader = true });
         }
 
         foreach (string path in _empty)
         {
-            routes.MapRead("/" + path, context => Respond(context, new JsonArray())).Requires(Requirement.User);
+            routes.MapRead("/" + path, context => RespondAsync(context, new JsonArray())).Requires(Requirement.User);
         }
     }
 
-    private static Task Respond(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK)
+    private static Task RespondAsync(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK)
     {
         ManagementResponse.Write(context, response, status);
         return Task.CompletedTask;
     }
 
-    private Task CheckHealth(HttpContext context)
+    private Task CheckHealthAsync(HttpContext context)
     {
         Problem? problem = service.Monitor.WhyNotReady();
-        return problem is null ? Respond(context, new JsonObject { ["status"] = "ok" })
-            : Respond(
+        return problem is null ? RespondAsync(context, new JsonObject { ["status"] = "ok" })
+            : RespondAsync(
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = problem.Text },
                 StatusCodes.Status503ServiceUnavailable);
@@ -83,7 +83,7 @@ internal sealed class NodeRoutes(HttpService service)
     private async Task CheckAlarmsAsync(HttpContext context)
     {
         IReadOnlyList<LimitAlarm> alarms = await context.Session().GetAlarmsAsync();
-        await (alarms.Count == 0 ? CheckHealth(context) : Respond(
+        await (alarms.Count == 0 ? CheckHealthAsync(context) : RespondAsync(
             context,
             new JsonObject
             {
@@ -102,7 +102,7 @@ internal sealed class NodeRoutes(HttpService service)
             StatusCodes.Status503ServiceUnavailable));
     }
 
-    private Task CheckCertificates(HttpContext context)
+    private Task CheckCertificatesAsync(HttpContext context)
     {
         int unitDays = context.RouteText("unit") switch
         {
@@ -119,11 +119,11 @@ internal sealed class NodeRoutes(HttpService service)
         }
 
         return service.Monitor.CertificateDaysLeft() < count * unitDays
-            ? Respond(
+            ? RespondAsync(
                 context,
                 new JsonObject { ["status"] = "failed", ["reason"] = "a certificate expires within this time" },
                 StatusCodes.Status503ServiceUnavailable)
-            : Respond(context, new JsonObject { ["status"] = "ok" });
+            : RespondAsync(context, new JsonObject { ["status"] = "ok" });
     }
 
     private string ClusterName() => service.Monitor.ClusterId ?? "";

@@ -29,7 +29,7 @@ internal sealed class PermissionRoutes(HttpService service)
     }
 
     /// <summary>The permissions, filtered by the user and the virtual host if the path names them.</summary>
-    private async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
+    private static async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
         HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Id)];
         (Accounts accounts, Dictionary<uint, string> hosts) = await context.Session().GetAccountsWithHostsAsync();

@@ -29,7 +29,7 @@ internal sealed class UserRoutes(HttpService service)
         routes.MapDelete("/users/{user}", DeleteAsync).Requires(Requirement.Admin);
     }
 
-    private async Task<IEnumerable<User>> AllAsync(HttpContext context)
+    private static async Task<IEnumerable<User>> AllAsync(HttpContext context)
     {
         Accounts accounts = await context.Session().GetAccountsAsync();
         return context.Session().IsGuestEnabled

@@ -34,12 +34,12 @@ internal sealed class ApiRequest : IClientConnection
         (request._context, request.Service) = (context, service);
         (request.Id, request.Aborted) = (context.Connection.Id, context.RequestAborted);
         context.Features.Set(request);
-        context.Response.OnStarting(static state => ((ApiRequest)state).AddHeaders(), request);
+        context.Response.OnStarting(static state => ((ApiRequest)state).AddHeadersAsync(), request);
     }
 
     public Task ReserveResponseAsync() => Service.Lists.EnterAsync(_context);
 
-    private Task AddHeaders()
+    private Task AddHeadersAsync()
     {
         IHeaderDictionary headers = _context.Response.Headers;
         if (Service.Connections.IsDraining)

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
 using Microsoft.Extensions.Primitives;
@@ -12,6 +13,8 @@ internal static class AuthorizationHeader
 {
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
+
+    private static readonly SearchValues<char> Ipv4Characters = SearchValues.Create("0123456789.");
 
     /// <summary>The credentials of the header. Without the header, the client certificate of the connection.</summary>
     /// <exception cref="ProblemException">The header has another form.</exception>
@@ -44,6 +47,6 @@ internal static class AuthorizationHeader
     {
         ReadOnlySpan<char> host = request.Headers.Host.ToString();
         host = host.IndexOf(':') is >= 0 and var colon ? host[..colon] : host;
-        return host.Contains('.') && host.ContainsAnyExcept("0123456789.") && !host.EndsWith(".localhost");
+        return host.Contains('.') && host.ContainsAnyExcept(Ipv4Characters) && !host.EndsWith(".localhost");
     }
 }

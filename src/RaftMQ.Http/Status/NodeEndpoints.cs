@@ -22,7 +22,7 @@ internal static class NodeEndpoints
             .Produces<Stream>(contentType: BackupType);
         api.MapMethods("/healthz/live", _healthMethods, IsAlive).Requires(Requirement.Anyone);
         api.MapMethods("/healthz/ready", _healthMethods, IsReady).Requires(Requirement.Anyone).Produces<CourseSuccessResponse>();
-        routes.Map("/", RespondToRoot).Requires(Requirement.Anyone);
+        routes.Map("/", RespondToRootAsync).Requires(Requirement.Anyone);
     }
 
     /// <summary>Show the state of this node. The request never waits.</summary>
@@ -67,7 +67,7 @@ internal static class NodeEndpoints
     }
 
     /// <summary>Load balancers send <c>OPTIONS /</c> or <c>OPTIONS *</c> by default.</summary>
-    private static Task RespondToRoot(HttpContext context)
+    private static Task RespondToRootAsync(HttpContext context)
     {
         if (!HttpMethods.IsOptions(context.Request.Method))
         {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 
@@ -13,6 +14,10 @@ internal sealed class RegexParser
     private const int NoEnd = -1;
     private const string Word = "azAZ09__";
     private const string Space = "\t\r  ";
+
+    private static readonly SearchValues<char> CountCharacters = SearchValues.Create("0123456789,");
+    private static readonly SearchValues<char> NameCharacters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
 
     private readonly string _pattern;
     private readonly List<RegexState> _states = [];
@@ -89,7 +94,7 @@ internal sealed class RegexParser
     /// <summary>Reads <c>{n}</c>, <c>{n,}</c> or <c>{n,m}</c>. Any other brace is a literal.</summary>
     private (int Min, int Max)? Counts()
     {
-        int length = Rest is ['{', >= '0' and <= '9', ..] ? Rest[1..].IndexOfAnyExcept("0123456789,") : -1;
+        int length = Rest is ['{', >= '0' and <= '9', ..] ? Rest[1..].IndexOfAnyExcept(CountCharacters) : -1;
         string[] numbers = length > 0 && Rest[length + 1] == '}' ? Rest.Slice(1, length).ToString().Split(',') : [];
         if (numbers.Length is not (1 or 2))
         {
@@ -150,7 +155,7 @@ internal sealed class RegexParser
             : null;
         if (look is null && (Take("?<") || Take("?P<")))
         {
-            _place += Math.Max(0, Rest.IndexOfAnyExcept("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"));
+            _place += Math.Max(0, Rest.IndexOfAnyExcept(NameCharacters));
             Require(Take(">"), "the name of a group has no >");
         }
         else if (look is null && Take("?i:"))

@@ -62,6 +62,12 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is FieldTable other && Equals(other);
 
+    /// <summary>Whether both tables have the same bytes.</summary>
+    public static bool operator ==(FieldTable left, FieldTable right) => left.Equals(right);
+
+    /// <summary>Whether the bytes of the tables differ.</summary>
+    public static bool operator !=(FieldTable left, FieldTable right) => !left.Equals(right);
+
     /// <summary>A hash code that is the same in every process.</summary>
     public override int GetHashCode() => new Utf8Text(encoded).GetHashCode();
 

@@ -1,4 +1,3 @@
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 

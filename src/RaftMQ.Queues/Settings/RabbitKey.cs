@@ -1,5 +1,4 @@
 using System.Text;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 

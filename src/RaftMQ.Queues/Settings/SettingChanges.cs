@@ -1,5 +1,4 @@
 using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues.Settings;
 

@@ -1,6 +1,5 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Snapshots;

@@ -94,6 +94,7 @@ internal sealed class BoundedTransport(IConnectionListenerFactory transport, int
             try
             {
                 await connection.DisposeAsync();
+                await base.DisposeAsync();
             }
             finally
             {

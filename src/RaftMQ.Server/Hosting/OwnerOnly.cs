@@ -15,7 +15,7 @@ internal static partial class OwnerOnly
     {
         if (!OperatingSystem.IsWindows())
         {
-            umask(GroupAndOtherBits);
+            _ = umask(GroupAndOtherBits);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 
 namespace RaftMQ.Server.Hosting;
@@ -28,6 +29,7 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
 
     /// <summary>Sends one more byte of the response, unless the real response has begun.</summary>
     /// <returns>False if the client has rejected an earlier byte.</returns>
+    [SuppressMessage("Usage", "VSTHRD002", Justification = "The task has completed.")]
     public bool TryProbe()
     {
         lock (_gate)

@@ -83,7 +83,7 @@ internal sealed partial class SharedPort(
         }
         catch (OperationCanceledException)
         {
-            LogSilent(logger, connection.RemoteEndPoint?.ToString() ?? "unknown");
+            LogSilent(logger, connection.RemoteEndPoint);
             return Kind.Gone;
         }
         catch (IOException)
@@ -105,5 +105,5 @@ internal sealed partial class SharedPort(
     [LoggerMessage(
         Level = LogLevel.Debug, EventName = "SilentConnection",
         Message = "a connection from {Remote} ended before its first request")]
-    private static partial void LogSilent(ILogger logger, string remote);
+    private static partial void LogSilent(ILogger logger, EndPoint? remote);
 }

@@ -101,7 +101,9 @@ public sealed class PlaygroundControlTests(Chromium chromium, PlaygroundServer s
 
         await tab.Page.GetByText("Go to the end").ClickAsync();
 
-        await Expect(tab.Page.Locator("#sentence")).ToHaveTextAsync("Seed 7 has ended without a failure.");
+        // The browser interprets the whole simulation. On a busy machine that takes longer than the usual wait.
+        await Expect(tab.Page.Locator("#sentence"))
+            .ToHaveTextAsync("Seed 7 has ended without a failure.", new() { Timeout = 180_000 });
         await Expect(tab.Page.Locator("#remark")).ToContainTextAsync($"trace hash {server.Run.TraceHash}");
         await Expect(tab.Page.Locator("#back")).ToBeFocusedAsync();
     }

@@ -62,7 +62,8 @@ public sealed class DestructiveDialogTests(Chromium chromium, SharedCluster shar
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/again");
         await tab.BeginAsync("Delete", ("Type again to confirm", "again"));
         await Expect(tab.Dialog()).ToContainTextAsync("its 0 messages");
-        await tab.Page.RouteAsync(url => url.Contains("ifEmpty", StringComparison.Ordinal), LoseResponseAsync, new() { Times = 1 });
+        await tab.Page.RouteAsync(
+            url => url.Contains("ifEmpty", StringComparison.Ordinal), LoseResponseAsync, new() { Times = 1 });
 
         await tab.SubmitAsync();
         await Expect(tab.Dialog()).ToContainTextAsync("The change may have been made");

@@ -492,7 +492,8 @@ public sealed class Section7_LogCompactionTests
         (heartbeat.Snapshot, heartbeat.Offset, heartbeat.IsPiece, heartbeat.ReadRound)
             .ShouldBe((Snapshot, 0, false, 2UL), "every heartbeat starts a round, to measure the response time");
 
-        leader.Ticks((2 * ElectionTimeoutTicks) - HeartbeatTicks - 1).Core.Role.ShouldBe(Role.Follower, "no server has responded");
+        leader.Ticks((2 * ElectionTimeoutTicks) - HeartbeatTicks - 1).Core.Role
+            .ShouldBe(Role.Follower, "no server has responded");
         Server responded = LeaderWithCompactedLog();
         NeedsEntry2(responded);
         for (int i = 0; i < 10; i++)

@@ -121,7 +121,7 @@ public sealed class ThesisExtensionTests
 
         second.Core.OnLinkDown(S2);
 
-        second.Ticks(1).Sent<RequestVote>().Any().ShouldBe(campaigns);
+        (second.Ticks(1).Sent<RequestVote>().Length > 0).ShouldBe(campaigns);
     }
 
     [Fact]

@@ -108,7 +108,8 @@ public sealed class EntryFormatTests
     public void Fields_outside_their_limits_are_not_written()
     {
         Should.Throw<ArgumentException>(() => Request.Encode(new Receive(Name, 0, 1)));
-        Should.Throw<ArgumentException>(() => Request.Encode(new Receive(Name, 1, 0)), "a take without a deadline needs a consumer");
+        Should.Throw<ArgumentException>(
+            () => Request.Encode(new Receive(Name, 1, 0)), "a take without a deadline needs a consumer");
         Should.Throw<ArgumentException>(() =>
             Request.Encode(new Settle(1, SettleOutcome.Extend, ReceiptList.Of(new Receipt(1, 1)))));
         Should.Throw<ArgumentException>(() => Request.Encode(new SetPrefetch(1, 1), "key"u8));

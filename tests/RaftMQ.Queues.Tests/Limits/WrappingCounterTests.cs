@@ -35,7 +35,8 @@ public sealed class WrappingCounterTests
         Do(new Receive(Jobs, 1, 1_000));
 
         Message message = _results.Deliveries.ShouldHaveSingleItem().Message;
-        (message.DeliveryCount, message.Entry, message.PublishedMs).ShouldBe((next, stored.Message.Entry, stored.Message.PublishedMs));
+        (message.DeliveryCount, message.Entry, message.PublishedMs)
+            .ShouldBe((next, stored.Message.Entry, stored.Message.PublishedMs));
         RequireSnapshot();
         Do(new Settle(
             queue.Id, SettleOutcome.Accept, ReceiptList.Of(new(stored.Position, before), new(stored.Position, next))));

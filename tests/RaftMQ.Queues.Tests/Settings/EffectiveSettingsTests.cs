@@ -1,4 +1,3 @@
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.QueueType;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 

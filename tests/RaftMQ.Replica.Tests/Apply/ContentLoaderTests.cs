@@ -25,7 +25,8 @@ public sealed class ContentLoaderTests
     [Fact]
     public void Messages_in_memory_need_no_disk()
     {
-        TextsOf(_contents.TryLoad(ReceiveOf(InMemory("first"), InMemory("second"))).ShouldNotBeNull()).ShouldBe(["first", "second"]);
+        TextsOf(_contents.TryLoad(ReceiveOf(InMemory("first"), InMemory("second"))).ShouldNotBeNull())
+            .ShouldBe(["first", "second"]);
 
         _contents.IsBusy.ShouldBeFalse();
     }

@@ -264,7 +264,8 @@ public sealed class CutOffNodeTests
     {
         TestCluster cluster = Started();
         TestNode node = cluster.Follower;
-        PendingOperation poll = node.Submit(QueueRequest.Of(new Receive(QueueName.Of("orders"), 1, 1_000)) with { WaitMs = 20_000 });
+        PendingOperation poll =
+            node.Submit(QueueRequest.Of(new Receive(QueueName.Of("orders"), 1, 1_000)) with { WaitMs = 20_000 });
         cluster.Pass(10);
 
         cluster.Isolate(node.Id);

@@ -87,7 +87,7 @@ public sealed class BackupCommandTests : IDisposable
         (int code, _, string error) = await Shell.RunAsync("backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
-        error.ShouldContain($"{Url} cannot be asked: ");
+        error.ShouldContain($"cannot connect to {Url}: ");
         error.ShouldContain("is it the address for clients?");
         _listener.Stop();
         await Should.ThrowAsync<Exception>(() => hangingUp);

@@ -151,7 +151,7 @@ public sealed class ClusterTextTests
     [Theory]
     [InlineData(1, null, null)]
     [InlineData(2, null, "as node 2 reports it, which is not the leader")]
-    [InlineData(2, "c:1 cannot be asked: why", "as node 2 reports it, which is not the leader: c:1 cannot be asked: why")]
+    [InlineData(2, "cannot connect to c:1: why", "as node 2 reports it, which is not the leader: cannot connect to c:1: why")]
     public void A_report_of_a_follower_names_its_author(uint reports, string? unreached, string? line)
     {
         string[] lines = ClusterText.Table(ReportOf(1, [1, 1, 1]) with { Node = reports }, unreached).Split(Environment.NewLine);

@@ -78,7 +78,7 @@ public sealed class CommandLoginTests
             Words($"{Token} {variable}"), Words($"vhost list --url http://node.invalid:1 {option}"));
 
         code.ShouldBe(6, error);
-        error.ShouldContain("cannot be asked");
+        error.ShouldContain("cannot connect to");
     }
 
     [Theory]

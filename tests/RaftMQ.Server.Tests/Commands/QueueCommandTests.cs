@@ -141,7 +141,7 @@ public sealed class QueueCommandTests
         (int code, string output, string error) = await Shell.RunAsync("queue", "list", "--url", "http://127.0.0.1:1");
 
         (code, output).ShouldBe((6, ""));
-        error.ShouldStartWith("raftmq: http://127.0.0.1:1 cannot be asked: Connection refused");
+        error.ShouldStartWith("raftmq: cannot connect to http://127.0.0.1:1: Connection refused");
         error.ShouldEndWith("; start a cluster with `raftmq dev`, or name another node with --url\n");
     }
 }

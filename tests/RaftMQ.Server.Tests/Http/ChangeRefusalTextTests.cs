@@ -35,7 +35,8 @@ public sealed class ChangeRefusalTextTests
         (new MajorityUnreachable(2), "of the 2 future voters, fewer than a majority respond at the moment"),
         (new NoOtherVoter(), "there is no other voter; add a node first: raftmq cluster add"),
         (new TransferTargetNotReady(_four),
-            "node 4 does not respond at the moment, or is far behind; see raftmq cluster status; ask again when it has caught up"),
+            "node 4 does not respond at the moment, or is far behind; "
+            + "see raftmq cluster status; ask again when it has caught up"),
         (new TransferTargetNotReady(Node: null),
             "no other voter responds at the moment, or all are far behind; see raftmq cluster status; "
             + "ask again when one has caught up"),

@@ -49,7 +49,8 @@ public sealed class HalfClosedClientTests
             string.Concat(Enumerable.Repeat("GET /topic HTTP/1.1\r\nHost: t\r\n\r\n", 20))
             + "GET /message/orders HTTP/1.1\r\nHost: t\r\n\r\n";
 
-        string responses = await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(requests), closesSending: true);
+        string responses =
+            await RawRequest.ExchangeAsync(service.Address, Encoding.ASCII.GetBytes(requests), closesSending: true);
 
         responses.Split("HTTP/1.1 200 OK").Length.ShouldBe(22);
         responses.ShouldEndWith("\"message\":\"m0\"}");

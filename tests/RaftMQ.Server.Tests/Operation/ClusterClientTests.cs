@@ -79,7 +79,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled));
 
-        failure.Message.ShouldStartWith($"node 2 leads, but http://{Nowhere} cannot be asked: ");
+        failure.Message.ShouldStartWith($"node 2 is the leader: cannot connect to http://{Nowhere}: ");
         failure.Message.ShouldEndWith(
             "; if node 2 has moved, tell the cluster its new addresses: raftmq cluster move 2 --client HOST:PORT --peer "
             + "HOST:PORT, with --url http:// and the new client address");
@@ -199,7 +199,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.GetClusterAsync(Cancelled));
 
-        failure.Message.ShouldBe($"http://{silent.LocalEndPoint} cannot be asked: {words}");
+        failure.Message.ShouldBe($"cannot connect to http://{silent.LocalEndPoint}: {words}");
     }
 
     [Fact]

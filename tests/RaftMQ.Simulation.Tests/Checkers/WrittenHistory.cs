@@ -85,7 +85,8 @@ internal sealed partial class WrittenHistory
         writer.TryAdd(RequestOf(what).Encoded.Span);
         var entry = new CommittedEntry(index, timeMs, writer.Complete(1, ++_lastBatch));
         EngineResults results = Apply(entry);
-        ReceivedMessage[] messages = [.. results.Deliveries.Select(delivery => new ReceivedMessage(delivery, ContentOf(delivery)))];
+        ReceivedMessage[] messages =
+            [.. results.Deliveries.Select(delivery => new ReceivedMessage(delivery, ContentOf(delivery)))];
         foreach (ReceivedMessage message in messages)
         {
             _taken[Encoding.UTF8.GetString(message.Content.Body.Span)] = message;

@@ -73,7 +73,8 @@ public sealed class CommandLineTests
 
     [Fact]
     public void The_largest_seed_can_be_run() =>
-        Session.Run(StubSimulations.Passing, "--seeds 18446744073709551614..18446744073709551615").Output.ShouldContain("2   of 2");
+        Session.Run(StubSimulations.Passing, "--seeds 18446744073709551614..18446744073709551615").Output
+            .ShouldContain("2   of 2");
 
     [Fact]
     public void New_seeds_are_consecutive_and_the_first_is_printed()

@@ -9,7 +9,8 @@ public sealed class SummaryTests
     [Fact]
     public void Without_failures_the_program_prints_the_table_and_ends_with_exit_code_0()
     {
-        (int exitCode, string output, string errors) = Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 1000 --workers 1");
+        (int exitCode, string output, string errors) =
+            Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 1000 --workers 1");
 
         exitCode.ShouldBe(0);
         errors.ShouldBeEmpty();
@@ -57,7 +58,8 @@ public sealed class SummaryTests
     public void An_exception_in_a_run_is_a_failure_of_that_run()
     {
         (int exitCode, string output, _) = Session.Run(
-            options => options.Seed == 2 ? throw new InvalidOperationException("oh") : StubSimulations.Passing(options), "--seeds 1..3");
+            options =>
+                options.Seed == 2 ? throw new InvalidOperationException("oh") : StubSimulations.Passing(options), "--seeds 1..3");
 
         exitCode.ShouldBe(1);
         output.ShouldContain("FAILED  seed 2: defect: InvalidOperationException: oh");
@@ -67,7 +69,8 @@ public sealed class SummaryTests
     [Fact]
     public void No_run_starts_after_a_failure_with_stop_at_failure()
     {
-        (int exitCode, string output, _) = Session.Run(StubSimulations.FailingAt(3), "--seeds 1..50 --workers 1 --stop-at-failure");
+        (int exitCode, string output, _) =
+            Session.Run(StubSimulations.FailingAt(3), "--seeds 1..50 --workers 1 --stop-at-failure");
 
         exitCode.ShouldBe(1);
         Row(output, "runs").ShouldBe("3   of 50");

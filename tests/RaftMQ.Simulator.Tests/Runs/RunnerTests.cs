@@ -87,7 +87,8 @@ public sealed class RunnerTests
     [Fact]
     public void Equal_results_of_two_processes_are_reported()
     {
-        (int exitCode, string output, _) = Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 300 --without Loss --double 5");
+        (int exitCode, string output, _) =
+            Session.Run(StubSimulations.Passing, "--seeds 1..10 --events 300 --without Loss --double 5");
 
         exitCode.ShouldBe(0);
         output.ShouldContain("5   0 of them differ");
@@ -136,7 +137,7 @@ public sealed class RunnerTests
             options => { left.Add(new byte[leftByARun]); return StubSimulations.Passing(options); }, plan)
         { Workers = 2 };
 
-        runner.Run(TestContext.Current.CancellationToken, _ => { });
+        runner.Run(_ => { }, TestContext.Current.CancellationToken);
 
         (runner.FirstHeap!.Runs, runner.LastHeap!.Runs).ShouldBe((Runs / 10, Runs));
         long grownBy = runner.LastHeap.Bytes - runner.FirstHeap.Bytes;
@@ -152,7 +153,7 @@ public sealed class RunnerTests
         var runner = new Runner(
             options => options.Seed % 3 == 0 ? StubSimulations.Failing(options) : StubSimulations.Passing(options), plan)
         { Workers = workers };
-        runner.Run(TestContext.Current.CancellationToken, _ => { });
+        runner.Run(_ => { }, TestContext.Current.CancellationToken);
         return runner.Totals.Figures;
     }
 }

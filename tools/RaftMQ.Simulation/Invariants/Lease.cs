@@ -1,5 +1,4 @@
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Invariants;

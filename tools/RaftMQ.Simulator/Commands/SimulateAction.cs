@@ -25,7 +25,7 @@ internal sealed class SimulateAction(
         };
         var progress = new ProgressLine(
             errors, ReferenceEquals(errors, Console.Error) && !Console.IsErrorRedirected && !Console.IsOutputRedirected);
-        runner.Run(stop.Token, progress.Show);
+        runner.Run(progress.Show, stop.Token);
         progress.Erase();
         if (parsed.GetValue(options.Digests))
         {

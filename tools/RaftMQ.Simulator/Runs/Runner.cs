@@ -53,20 +53,20 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
 
     /// <param name="stop">After cancellation no simulation starts, and the method soon stops waiting for the others.</param>
     /// <param name="progress">Called periodically.</param>
-    public void Run(CancellationToken stop, Action<Runner> progress)
+    public void Run(Action<Runner> progress, CancellationToken stop)
     {
         // Skip the first memory measurement if the first part of the plan is too small to keep all workers busy.
         int first = Math.Min(plan.Count / 10, MaxFirstRuns);
         first = first < Workers ? 0 : first;
-        bool areMade = Make(0, first, stop, progress);
+        bool areMade = Make(0, first, progress, stop);
         FirstHeap = areMade && first > 0 && Totals.Figures.Runs == first ? Heap.After(first) : null;
-        areMade = areMade && Make(first, plan.Count, stop, progress);
+        areMade = areMade && Make(first, plan.Count, progress, stop);
         LastHeap = areMade ? Heap.After(Totals.Figures.Runs) : null;
     }
 
     /// <summary>Runs a part of the plan.</summary>
     /// <returns>False if some simulations did not end.</returns>
-    private bool Make(int first, int end, CancellationToken stop, Action<Runner> progress)
+    private bool Make(int first, int end, Action<Runner> progress, CancellationToken stop)
     {
         _nextPlace = first;
         _underWay = new ActiveSimulation?[Workers];
