@@ -1,4 +1,5 @@
 using RaftMQ.Server.Configuration;
+using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Configuration;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Tests.Configuration;
+using RaftMQ.Testing.Processes;
 using YamlDotNet.Core;
 using YamlDotNet.Serialization;
 

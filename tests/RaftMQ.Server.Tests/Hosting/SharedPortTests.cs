@@ -9,7 +9,7 @@ using RaftMQ.Http;
 using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
-using RaftMQ.Server.Tests.Http;
+using RaftMQ.Testing.Http;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Tests.Hosting;

@@ -6,13 +6,12 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.RegularExpressions;
-using RaftMQ.Server.Tests.Commands;
-using RaftMQ.Server.Tests.Configuration;
+using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Security;
 
 /// <summary>A real node gets changed first messages of TLS on its three ports.</summary>
-public sealed class ChangedClientHelloTests : NodeProcessTests
+public sealed class ChangedClientHelloTests : NodeProcessTestBase
 {
     private const byte HandshakeRecord = 22;
     private const int RecordHeaderBytes = 5;

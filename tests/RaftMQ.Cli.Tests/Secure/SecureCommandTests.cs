@@ -1,0 +1,85 @@
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker.Security;
+using RaftMQ.Cli.Secure;
+using RaftMQ.Server.Security;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Cli.Tests.Secure;
+
+/// <summary><c>raftmq secure</c></summary>
+public sealed class SecureCommandTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("raftmq-test-").FullName;
+
+    private string Secrets => Path.Combine(_root, "secrets");
+
+    private string PasswordFile => Path.Combine(Secrets, "password");
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Fact]
+    public async Task Init_creates_private_folders_that_a_node_accepts_and_never_replaces_them()
+    {
+        (int code, string output, string error) = await RunAsync($"init mq1,10.0.0.1 mq2 --json --password-file {PasswordFile}");
+
+        (code, error).ShouldBe((0, ""));
+        string password = File.ReadAllText((string)JsonNode.Parse(output)!["passwordFile"]!).TrimEnd();
+        output.ShouldNotContain(password);
+        await using var node = new NodeCertificates(Path.Combine(Secrets, "mq1"), null, NullLogger.Instance);
+        PasswordHash.Matches(password, node.AdminPasswordHash!).ShouldBeTrue();
+        HostsOf("mq1").ShouldBe(["mq1", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
+        foreach (string path in Directory.GetFileSystemEntries(_root, "*", SearchOption.AllDirectories))
+        {
+            ((int)new FileInfo(path).UnixFileMode).ShouldBe(File.Exists(path) ? 0x180 : 0x1C0, path);
+            (File.Exists(path) && path != PasswordFile ? File.ReadAllText(path) : "").ShouldNotContain(password);
+        }
+
+        (await RunAsync("init mq3")).Error.ShouldContain("exists");
+        Directory.GetFileSystemEntries(_root).ShouldBe([Secrets]);
+    }
+
+    [Fact]
+    public async Task A_renewed_certificate_keeps_its_names_and_the_old_authority_stays_until_all_are_renewed()
+    {
+        (await RunAsync($"init mq1,10.0.0.1 --password-file {PasswordFile}")).Output
+            .ShouldStartWith($"The password of the user admin is in {PasswordFile}\n");
+        (await RunAsync("client shop")).Code.ShouldBe(0);
+        (await RunAsync("authority add")).Code.ShouldBe(0);
+        (await RunAsync("node mq1,*.example.com")).Code.ShouldBe(0);
+
+        (int code, _, string error) = await RunAsync("authority remove-old");
+
+        code.ShouldBe(2);
+        error.ShouldContain($"has signed {Path.Combine(Secrets, "clients", "shop")};");
+        HostsOf("mq1").ShouldBe(["mq1", "*.example.com", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
+    }
+
+    [Theory]
+    [InlineData("init mq1:8080", "is not a host name or IP address")]
+    [InlineData("init 1 2 3", "is not a host name or IP address")]
+    [InlineData("init ../x", "is not a host name or IP address")]
+    [InlineData("init mq1 MQ1", "two nodes have the first name mq1")]
+    [InlineData("init authority", "has another purpose")]
+    [InlineData("init mq1", "is shown only on a terminal")]
+    [InlineData("init mq1 --json", "is shown only on a terminal")]
+    [InlineData("init mq1 --password-file /dev/stdout", "/dev/stdout exists")]
+    [InlineData("init mq1 --password-file /no/such/folder", "/no/such/folder cannot be written")]
+    [InlineData("node mq1", "authority/ca.key is missing")]
+    [InlineData("client raftmq-node", "is the name of all nodes")]
+    [InlineData("client ../x", "begins with a letter or digit")]
+    public async Task A_wrong_command_writes_nothing(string arguments, string problem)
+    {
+        (int code, string output, string error) = await RunAsync(arguments);
+
+        (code, output).ShouldBe((2, ""));
+        error.ShouldContain(problem);
+        Directory.GetFileSystemEntries(_root).ShouldBeEmpty();
+    }
+
+    private IEnumerable<string> HostsOf(string node) =>
+        CertificateAuthority.HostsOf(SecretsFolder.CertificateIn(Path.Combine(Secrets, node))!);
+
+    private Task<(int Code, string Output, string Error)> RunAsync(string arguments) =>
+        Shell.RunAsync(["secure", .. arguments.Split(' '), "--secrets", Secrets]);
+}

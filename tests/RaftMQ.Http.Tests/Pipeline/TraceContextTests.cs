@@ -1,0 +1,84 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text.Json;
+using RaftMQ.Queues;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Pipeline;
+
+/// <summary>The W3C trace context of a request goes with its messages.</summary>
+public sealed class TraceContextTests : IAsyncLifetime
+{
+    private const string Parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+    private const string Other = "00-4bf92f3577b34da6a3ce929d0e0e4736-1111111111111111-01";
+    private const string Messages = "/v1/queues/jobs/messages";
+
+    private static readonly HttpClient _client = new(new SocketsHttpHandler { ActivityHeadersPropagator = null });
+
+    private Service _service = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _service = await Service.StartAsync(new EngineLimits());
+        await _service.Put("/v1/queues/jobs");
+    }
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    [Theory]
+    [InlineData(Messages, """{"body":"m"}""", "")]
+    [InlineData(Messages, """{"messages":[{"body":"m","headers":{"own":1}}]}""", "\"own\":1,")]
+    [InlineData(Messages + "?raw=true", "m", "")]
+    [InlineData("/v1/transactions", """{"publish":[{"queue":"jobs","body":"m"}]}""", "")]
+    public async Task A_message_gets_the_context_of_its_request(string path, string body, string own)
+    {
+        await PostAsync(path, body, ("traceparent", Parent), ("tracestate", "a=b"));
+
+        (await HeadersAsync()).ShouldBe([$$"""{{{own}}"traceparent":"{{Parent}}","tracestate":"a=b"}"""]);
+    }
+
+    [Fact]
+    public async Task A_message_keeps_its_own_context()
+    {
+        string message = $$$"""{"body":"m","headers":{"traceparent":"{{{Other}}}"}}""";
+
+        await PostAsync(Messages, message, ("traceparent", Parent), ("tracestate", "a=b"));
+
+        (await HeadersAsync()).ShouldBe([$$"""{"traceparent":"{{Other}}"}"""]);
+    }
+
+    [Fact]
+    public async Task Invalid_values_are_ignored()
+    {
+        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Parent[..^1] + "\""), ("tracestate", "a=b"));
+        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Parent), ("traceparent", Other));
+        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Parent), ("tracestate", new string('a', 513)));
+
+        (await HeadersAsync()).ShouldBe(["", "", $$"""{"traceparent":"{{Parent}}"}"""]);
+    }
+
+    [Fact]
+    public async Task A_request_with_a_key_may_be_repeated_in_another_span()
+    {
+        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Parent), ("Idempotency-Key", "k"));
+        await PostAsync(Messages, """{"body":"m"}""", ("traceparent", Other), ("Idempotency-Key", "k"));
+
+        (await HeadersAsync()).Length.ShouldBe(1);
+    }
+
+    private async Task PostAsync(string path, string body, params (string Name, string Value)[] headers)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{_service.Address}{path}");
+        request.Content = new StringContent(body, new MediaTypeHeaderValue("application/json"));
+        Array.ForEach(headers, header => request.Headers.TryAddWithoutValidation(header.Name, header.Value));
+        using HttpResponseMessage response = await _client.SendAsync(request);
+        response.StatusCode.ShouldBe(HttpStatusCode.OK);
+    }
+
+    private async Task<string[]> HeadersAsync() =>
+    [
+        .. (await _service.Post("/v1/queues/jobs/receive", """{"maxMessages":10}""")).Json
+            .GetProperty("messages").EnumerateArray()
+            .Select(message => message.TryGetProperty("headers", out JsonElement headers) ? headers.GetRawText() : ""),
+    ];
+}

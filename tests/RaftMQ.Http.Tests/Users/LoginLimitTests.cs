@@ -1,0 +1,214 @@
+using System.Diagnostics;
+using System.Net;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Testing.Http;
+using static RaftMQ.Server.Tests.Security.SecuredService;
+
+namespace RaftMQ.Http.Tests.Users;
+
+/// <summary>Who may log in from where, and how often. The addresses are never connected to.</summary>
+public sealed class LoginLimitTests
+{
+    private const string Refused = "not-authenticated";
+    private const string Blocked = "security.maxFailedLogins";
+
+    [Theory]
+    [InlineData(GuestAccess.Loopback, "127.0.0.1", "ok")]
+    [InlineData(GuestAccess.Loopback, "::1", "ok")]
+    [InlineData(GuestAccess.Loopback, "::ffff:127.0.0.1", "ok")]
+    [InlineData(GuestAccess.Loopback, "192.0.2.1", Refused)]
+    [InlineData(GuestAccess.Off, "127.0.0.1", Refused)]
+    [InlineData(GuestAccess.Anywhere, "192.0.2.1", "ok")]
+    public async Task The_guest_may_log_in_from_where_the_setting_says(GuestAccess guest, string address, string expected)
+    {
+        await using SecuredService node = await StartAsync(options => options with { Guest = guest });
+
+        (await node.TryAsync(address, "guest", "guest")).ShouldBe(expected);
+        (await node.TryAsync(address, null, null)).ShouldBe(expected);
+        (await node.TryAsync(address, "guest", "other")).ShouldBe(Refused);
+    }
+
+    [Fact]
+    public async Task After_ten_failures_even_the_right_password_waits_for_the_end_of_the_minute()
+    {
+        await using SecuredService node = await StartAsync();
+        (await node.As("admin").Get("/v1/whoami")).Status.ShouldBe(200);
+        for (int i = 0; i < 10; i++)
+        {
+            (await node.As("admin", $"guess {i}").Get("/v1/whoami")).Status.ShouldBe(401);
+        }
+
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(45));
+        Reply blocked = await node.As("admin").Get("/v1/whoami");
+        blocked.ShouldBeProblem(Reason.TooManyFailedLogins, "security.maxFailedLogins");
+        blocked.Header("Retry-After").ShouldBe("15");
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(60));
+        (await node.As("admin").Get("/v1/whoami")).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public void A_guess_does_not_begin_while_the_open_ones_would_reach_the_limit()
+    {
+        var failures = new FailedLogins(new AccessOptions { MaxFailedLogins = 2 }, TimeProvider.System);
+        bool Begin() => failures.TryBeginGuess(IPAddress.Loopback, "admin");
+
+        (Begin(), Begin(), Begin()).ShouldBe((true, true, false));
+        failures.EndGuess(IPAddress.Loopback, "admin");
+        Begin().ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task Guesses_at_the_same_time_count_too()
+    {
+        await using SecuredService node = await StartAsync();
+
+        string[] results = await Task.WhenAll(Enumerable.Range(0, 200).Select(i => node.TryAsync("192.0.2.1", "admin", $"{i}")));
+
+        results.Count(result => result == Refused).ShouldBe(10);
+    }
+
+    [Theory]
+    [InlineData("admin")]
+    [InlineData("never-logged-in")]
+    [InlineData("unknown")]
+    public async Task No_name_is_blocked_before_its_open_guesses_have_failed(string name)
+    {
+        await using SecuredService node = await StartAsync();
+        await node.AddUserAsync("never-logged-in");
+        var read = new TaskCompletionSource();
+        node.Http.Node.ReadyToRead = read.Task;
+
+        Task<string>[] logins =
+            [.. Enumerable.Range(0, 12).Select(i => node.TryAsync("192.0.2.1", name, i < 11 ? $"{i}" : Password))];
+
+        logins.ShouldAllBe(login => !login.IsCompleted);
+        read.SetResult();
+        (await Task.WhenAll(logins)).ShouldBe([.. Enumerable.Repeat(Refused, 10), Blocked, Blocked]);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(64, 1)]
+    [InlineData(1, 64)]
+    public async Task Many_first_logins_at_the_same_time_succeed(int users, int addresses)
+    {
+        await using SecuredService node = await StartAsync();
+        for (int i = 0; i < users; i++)
+        {
+            await node.AddUserAsync($"user{i}");
+        }
+
+        var read = new TaskCompletionSource();
+        node.Http.Node.ReadyToRead = read.Task;
+
+        Task<string>[] logins =
+            [.. Enumerable.Range(0, 64).Select(i => node.TryAsync($"192.0.2.{i % addresses}", $"user{i % users}", Password))];
+        read.SetResult();
+
+        (await Task.WhenAll(logins)).ShouldAllBe(result => result == "ok");
+    }
+
+    [Fact]
+    public async Task Guesses_count_although_the_client_does_not_wait_for_the_answer()
+    {
+        await using SecuredService node = await StartAsync();
+        (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("ok");
+        var guess = new Credentials(System.Net.IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = "guess" };
+        for (int i = 0; i < 10; i++)
+        {
+            await Should.ThrowAsync<Broker.ProblemException>(
+                node.Access.LogInAsync(guess, new PlainConnection(new CancellationToken(canceled: true))).AsTask());
+        }
+
+        (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("security.maxFailedLogins");
+    }
+
+    [Theory]
+    [InlineData("localhost:8080", 200)]
+    [InlineData("127.0.0.1:8080", 200)]
+    [InlineData("[::1]:8080", 200)]
+    [InlineData("rebound.example:8080", 401)]
+    [InlineData("127.0.0.1.example", 401)]
+    public async Task A_web_page_that_points_its_name_at_this_machine_is_no_guest(string host, int status)
+    {
+        await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
+        using var browser = new HttpClient { DefaultRequestHeaders = { Host = host } };
+
+        using HttpResponseMessage response =
+            await browser.GetAsync($"http://{node.Http.Address}/v1/whoami", TestContext.Current.CancellationToken);
+
+        ((int)response.StatusCode).ShouldBe(status);
+    }
+
+    [Fact]
+    public async Task Many_addresses_cannot_guess_and_cannot_lock_the_user_out()
+    {
+        await using SecuredService node = await StartAsync();
+        (await node.TryAsync("198.51.100.1", "admin", Password)).ShouldBe("ok");
+        for (int i = 0; i < 30; i++)
+        {
+            (await node.TryAsync($"192.0.2.{i}", "admin", "guess")).ShouldBe(Refused);
+        }
+
+        (await node.TryAsync("192.0.2.99", "admin", Password)).ShouldBe("security.maxFailedLoginsPerUser");
+        (await node.TryAsync("198.51.100.1", "admin", Password)).ShouldBe("ok");
+    }
+
+    [Fact]
+    public async Task One_network_cannot_try_many_users_and_its_valid_tokens_still_work()
+    {
+        await using SecuredService node = await StartAsync();
+        (_, string token) = await node.AddTokenAsync("admin");
+        for (int i = 0; i < 30; i++)
+        {
+            (await node.TryAsync($"2001:db8::{i}", $"user {i}", "guess")).ShouldBe(Refused);
+        }
+
+        (await node.TryAsync("2001:db8::99", "admin", Password)).ShouldBe("security.maxFailedLoginsPerAddress");
+        (await node.TryAsync("2001:db8::99", null, "a wrong token")).ShouldBe("security.maxFailedLoginsPerAddress");
+        (await node.TryAsync("2001:db8::99", null, token)).ShouldBe("ok");
+        (await node.TryAsync("2001:db8:1::1", "admin", Password)).ShouldBe("ok");
+    }
+
+    [Theory]
+    [InlineData("Basic")]
+    [InlineData("Basic !")]
+    [InlineData("Basic YWRtaW4=")]
+    [InlineData("Digest a")]
+    [InlineData("Bearer")]
+    public async Task A_wrong_header_does_not_make_a_guest(string header)
+    {
+        await using SecuredService node = await StartAsync(options => options with { Guest = GuestAccess.Loopback });
+        node.Http.Authorization = System.Net.Http.Headers.AuthenticationHeaderValue.Parse(header);
+
+        (await node.Http.Get("/v1/whoami")).Status.ShouldBe(401);
+    }
+
+    /// <summary>A measurement. Prints the login times as multiples of the time for admin.</summary>
+    [Fact(Explicit = true)]
+    public async Task An_unknown_user_takes_as_long_as_a_wrong_password()
+    {
+        await using SecuredService node = await StartAsync(options => options with
+        {
+            AdminPasswordHash = PasswordHash.Of(Password),
+            PasswordIterations = PasswordHash.Iterations,
+        });
+        await node.As("admin").Put("/v1/users/without-password", "{}");
+        string[] users = ["admin", "unknown", "without-password"];
+        Dictionary<string, List<double>> times = users.ToDictionary(user => user, _ => new List<double>());
+        for (int i = 0; i < 21 * users.Length; i++)
+        {
+            long began = Stopwatch.GetTimestamp();
+            (await node.TryAsync($"192.0.2.{i}", users[i % users.Length], "guess")).ShouldBe(Refused);
+            times[users[i % users.Length]].Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
+        }
+
+        // The three times of a round are compared, because the speed of the machine changes.
+        double[] ratios = [.. users.Select(user =>
+            times[user].Zip(times["admin"], (own, admin) => own / admin).Order().ElementAt(10))];
+        TestContext.Current.TestOutputHelper!.WriteLine(
+            string.Join(", ", users.Zip(ratios, (user, ratio) => $"{user} {ratio:F3}")));
+        (ratios.Max() / ratios.Min()).ShouldBeLessThan(1.1);
+    }
+}

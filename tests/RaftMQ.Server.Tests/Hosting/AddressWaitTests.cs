@@ -1,0 +1,64 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Server.Tests.Hosting;
+
+/// <summary>A node whose addresses are not available when it starts, for example after a reboot.</summary>
+public sealed class AddressWaitTests : NodeProcessTestBase
+{
+    [CiFact]
+    public async Task A_node_waits_for_a_client_port_in_use()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, ClientPort);
+        other.Start();
+
+        ConfigurationFile file = ServeFile();
+        Process node = Start("serve", "--config", file.Path);
+
+        (await UntilSaid(node, "waiting")).ShouldContain($"port {ClientPort} of 127.0.0.1");
+        Directory.Exists(Path.Combine(file.Folder, "data")).ShouldBeFalse();
+        other.Stop();
+        await UntilLeader();
+    }
+
+    [CiFact]
+    public async Task A_node_waits_for_a_peer_port_used_by_an_outgoing_connection()
+    {
+        using var far = new TcpListener(IPAddress.Loopback, 0);
+        far.Start();
+        using var connection = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await connection.ConnectAsync(far.LocalEndpoint, Cancelled);
+        int port = ((IPEndPoint)connection.LocalEndPoint!).Port;
+
+        Process node = Start("serve", "--config", FileOf($$"""
+            {"nodeId": 1, "dataFolder": "data",
+             "members": [{"node": 1, "client": "127.0.0.1:{{ClientPort}}", "peer": "127.0.0.1:{{port}}"}]}
+            """).Path);
+
+        (await UntilSaid(node, "waiting")).ShouldContain($"port {port} of 127.0.0.1");
+
+        // A reset, so that the port does not stay in TIME_WAIT.
+        connection.LingerState = new LingerOption(enable: true, seconds: 0);
+        connection.Dispose();
+        await UntilLeader();
+    }
+
+    [CiTheory]
+    [InlineData("192.0.2.1", "no network interface of this machine has 192.0.2.1")]
+    [InlineData("unknown.invalid", "the name unknown.invalid is not known")]
+    public async Task A_node_waits_for_an_address_that_the_machine_does_not_have_yet(string host, string reason)
+    {
+        string file = FileOf($$"""
+            {"nodeId": 1, "dataFolder": "data",
+             "members": [{"node": 1, "client": "{{host}}:{{ClientPort}}", "peer": "{{host}}:{{PeerPort}}"}]}
+            """).Path;
+
+        Process node = Start("serve", "--config", file, "--allow-insecure");
+
+        (await UntilSaid(node, "waiting")).ShouldContain(reason);
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
+    }
+}

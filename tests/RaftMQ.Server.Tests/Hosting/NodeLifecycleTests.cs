@@ -1,0 +1,155 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json;
+using RaftMQ.Testing.Http;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Server.Tests.Hosting;
+
+/// <summary>One real node in a separate process: its start, its data and its end.</summary>
+public sealed class NodeLifecycleTests : NodeProcessTestBase
+{
+    [CiFact]
+    public async Task A_single_node_keeps_its_messages_after_a_regular_stop()
+    {
+        ConfigurationFile file = ServeFile();
+        Process node = Start("serve", "--config", file.Path);
+        await UntilLeader();
+        await Put("/topic", """{"topic":"orders"}""");
+        await Put("/message", """{"topic":"orders","message":"one"}""");
+
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
+        Start("serve", "--config", file.Path);
+        await UntilLeader();
+
+        (await Client.GetStringAsync("/message/orders", Cancelled)).ShouldBe("""{"success":true,"message":"one"}""");
+        using HttpResponseMessage reference = await Client.GetAsync("/reference", Cancelled);
+        reference.StatusCode.ShouldBe(System.Net.HttpStatusCode.NotFound, "only raftmq dev has this page");
+    }
+
+    [CiFact]
+    public async Task A_node_waits_while_another_process_uses_its_folder()
+    {
+        ConfigurationFile file = ServeFile();
+        Process first = Start("serve", "--config", file.Path);
+        await UntilLeader();
+        using var elsewhere = new ConfigurationFile($$"""
+            {"nodeId": 1, "dataFolder": "{{Path.Combine(file.Folder, "data")}}",
+             "members": [{"node": 1, "client": "127.0.0.1:{{FreePorts.Take()}}", "peer": "127.0.0.1:{{FreePorts.Take()}}"}]}
+            """);
+
+        Process second = Start("serve", "--config", elsewhere.Path);
+
+        await UntilSaid(second, "not started yet, waiting: the data folder ");
+        (await Client.GetAsync("/topic", Cancelled)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        await Stop(first);
+        await UntilSaid(second, "leader of term ");
+    }
+
+    [CiFact]
+    public async Task A_folder_of_another_cluster_is_refused_and_both_clusters_are_named()
+    {
+        ConfigurationFile file = ServeFile();
+        Process node = Start("serve", "--config", file.Path);
+        await UntilLeader();
+        string? mine = (await Client.GetFromJsonAsync<JsonElement>("/v1/cluster", Cancelled)).GetProperty("cluster").GetString();
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
+        await using Service other = await Service.StartAsync();
+
+        node = Start("serve", "--config", file.Path, "--join", $"http://{other.Address}");
+
+        string said = await node.StandardError.ReadToEndAsync(Cancelled);
+        (await EndOf(node)).ShouldBe(3);
+        said.TrimEnd().Split('\n')[^1]
+            .ShouldStartWith(
+                $"raftmq: the data folder {Path.Combine(file.Folder, "data")} belongs to cluster {mine}, and "
+                + $"http://{other.Address} to cluster ");
+    }
+
+    [CiFact]
+    public async Task A_supervised_node_ignores_interrupts_and_ends_with_its_supervisor()
+    {
+        Process node = Start("serve", "--config", ServeFile().Path, "--supervised");
+        await UntilLeader();
+
+        await Signal(node, "INT");
+        (await Client.GetAsync("/topic", Cancelled)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        node.HasExited.ShouldBeFalse();
+        node.StandardInput.Close();
+
+        (await EndOf(node)).ShouldBe(0);
+    }
+
+    [CiFact]
+    public async Task A_node_ends_when_nobody_reads_its_output()
+    {
+        // Standard error is a pipe that is already full.
+        const string Script = "cat /dev/zero >&2 & sleep 0.3; kill $!; exec \"$0\" serve --config missing.json";
+        Process node = StartProgram("sh", "-c", Script, ProgramPath);
+
+        (await EndOf(node)).ShouldBe(2);
+    }
+
+    [CiFact]
+    public async Task A_crashing_node_ends_when_nobody_reads_its_output()
+    {
+        ConfigurationFile file = ServeFile();
+        string now = Path.Combine(file.Folder, "now");
+        string script = $"""
+            cat /dev/zero >&2 & sleep 0.3; kill $!
+            export DOTNET_STARTUP_HOOKS='{typeof(StartupHook).Assembly.Location}' {StartupHook.CrashFile}='{now}'
+            exec "$0" serve --config '{file.Path}'
+            """;
+        Process node = StartProgram("sh", "-c", script, ProgramPath);
+        await UntilLeader();
+
+        await File.WriteAllTextAsync(now, "", Cancelled);
+
+        (await EndOf(node)).ShouldBe(1);
+    }
+
+    [CiFact]
+    public async Task Only_the_owner_can_read_the_files_of_a_node()
+    {
+        ConfigurationFile file = ServeFile();
+        string data = Directory.CreateDirectory(Path.Combine(file.Folder, "data")).FullName;
+        string backup = Path.Combine(file.Folder, "backup");
+        Start("serve", "--config", file.Path);
+        await UntilLeader();
+        await Put("/topic", """{"topic":"orders"}""");
+
+        (int code, _, string error) = await Shell.RunAsync("backup", "--url", $"http://127.0.0.1:{ClientPort}", backup);
+
+        code.ShouldBe(0, error);
+        string[] written = [backup, .. Directory.GetFiles(data)];
+        written.Length.ShouldBeGreaterThan(3);
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        written.ShouldAllBe(path => OperatingSystem.IsWindows() || File.GetUnixFileMode(path) == OwnerOnly);
+    }
+
+    [CiFact]
+    public async Task A_classroom_node_keeps_its_state_after_a_kill_and_deletes_it_at_a_regular_stop()
+    {
+        ConfigurationFile file = FileOf($$"""{"addresses":[{"ip":"http://127.0.0.1/","port":{{ClientPort}}}]}""");
+        Process node = Start("classroom", file.Path, "0");
+        await UntilLeader();
+        await Put("/topic", """{"topic":"orders"}""");
+
+        node.Kill();
+        await EndOf(node);
+        node = Start("classroom", file.Path, "0");
+        await UntilLeader();
+        (await Client.GetStringAsync("/topic", Cancelled)).ShouldBe("""{"success":true,"topics":["orders"]}""");
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
+        node = Start("classroom", file.Path, "0");
+        await UntilLeader();
+
+        (await Client.GetStringAsync("/topic", Cancelled)).ShouldBe("""{"success":true,"topics":[]}""");
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
+    }
+}

@@ -1,0 +1,38 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging.Abstractions;
+using RaftMQ.Broker;
+using RaftMQ.Http;
+using RaftMQ.Http.Connections;
+using RaftMQ.Http.Pipeline;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Testing.Http;
+
+/// <summary>All routes of a node.</summary>
+internal static class Routes
+{
+    /// <summary>Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.</summary>
+    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find((routes, _) => HttpApi.Map(routes));
+
+    /// <summary>The methods and paths of the management API.</summary>
+    public static IReadOnlyList<(string Method, string Path)> Management { get; } =
+        Find(RaftMQ.Http.Management.ManagementApi.Map);
+
+    private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder, HttpService> map)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddHttpApi();
+        builder.WebHost.UseKestrelCore();
+        IEndpointRouteBuilder routes = builder.Build();
+        var broker = new MessageBroker(new FakeNode(new EngineLimits()), new(), NullLogger.Instance);
+        map(routes, new HttpService(broker, new ClientConnections(new HttpOptions())));
+        return
+        [
+            .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()
+                .SelectMany(route => RouteConventions.MethodsOf(route).Select(method => (method, RouteConventions.PathOf(route))))
+                .Where(route => route.method is not ("HEAD" or "OPTIONS")),
+        ];
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text.Json;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Http.Connections;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Testing.Http;
+
+/// <summary>The HTTP API of a fake node that has the user admin and no guest.</summary>
+internal sealed class SecuredService : IAsyncDisposable, ILogger
+{
+    /// <summary>The password of all users.</summary>
+    public const string Password = "correct horse";
+
+    public Service Http { get; private set; } = null!;
+
+    public MessageBroker Access { get; private set; } = null!;
+
+    public FakeTimeProvider Clock { get; } = new(DateTimeOffset.UtcNow);
+
+    /// <summary>The lines of the audit log.</summary>
+    public ConcurrentQueue<string> Audit { get; } = [];
+
+    /// <summary>Starts the service. Requests log in as admin.</summary>
+    public static async Task<SecuredService> StartAsync(
+        Func<AccessOptions, AccessOptions>? configure = null, HttpOptions? http = null)
+    {
+        var options = new AccessOptions
+        {
+            Guest = GuestAccess.Off,
+            AdminPasswordHash = PasswordHash.Of(Password, iterations: 1),
+            PasswordIterations = 1,
+        };
+        var secured = new SecuredService();
+        secured.Http = await Service.StartAsync(new EngineLimits(), http, (node, configuration) =>
+            secured.Access = new MessageBroker(node, configure?.Invoke(options) ?? options, secured, secured.Clock)
+            {
+                Configuration = configuration,
+            });
+        secured.Http.Node.Status = secured.Http.Node.Status with { IsCaughtUp = true };
+        secured.As("admin");
+        return secured;
+    }
+
+    /// <summary>Requests log in as this user from now on.</summary>
+    public Service As(string user, string password = Password)
+    {
+        Http.Login = $"{user}:{password}";
+        return Http;
+    }
+
+    /// <summary>Requests have this token from now on; null for no credentials.</summary>
+    public Service With(string? token)
+    {
+        Http.Authorization = token is null ? null : new AuthenticationHeaderValue("Bearer", token);
+        return Http;
+    }
+
+    public async Task AddUserAsync(string name, string role = "none") =>
+        (await As("admin").Put($"/v1/users/{name}", JsonSerializer.Serialize(new { password = Password, role })))
+            .Status.ShouldBe(201);
+
+    public async Task PermitAsync(string name, string configure, string write, string read, string host = "%2F") =>
+        (await As("admin").Put($"/v1/users/{name}/permissions/{host}", JsonSerializer.Serialize(new { configure, write, read })))
+            .Status.ShouldBe(200);
+
+    public async Task<(string Id, string Text)> AddTokenAsync(string user, long expiresInMs = 3_600_000)
+    {
+        JsonElement token = (await As("admin").Post("/v1/tokens", JsonSerializer.Serialize(new { user, expiresInMs }))).Json;
+        return (token.GetProperty("id").GetString()!, token.GetProperty("token").GetString()!);
+    }
+
+    /// <summary>Logs in from an address without connecting from there.</summary>
+    /// <returns>"ok", or the code of the problem.</returns>
+    public async Task<string> TryAsync(string address, string? user, string? secret)
+    {
+        try
+        {
+            var credentials = new Credentials(IPAddress.Parse(address)) { User = user, Secret = secret };
+            await Access.LogInAsync(credentials, new PlainConnection(CancellationToken.None));
+            return "ok";
+        }
+        catch (Broker.ProblemException refused)
+        {
+            return refused.Problem.Setting ?? refused.Problem.Reason.Token;
+        }
+    }
+
+    public ValueTask DisposeAsync() => Http.DisposeAsync();
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        Audit.Enqueue(formatter(state, exception));
+}
+
+/// <summary>The connection of a test that logs in without a protocol.</summary>
+internal sealed record PlainConnection(CancellationToken Aborted) : IClientConnection
+{
+    public string Protocol => "test";
+
+    public object Id => this;
+}
