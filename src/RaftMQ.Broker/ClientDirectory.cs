@@ -27,7 +27,7 @@ public sealed class ClientDirectory
     public void Remove(IListedClient client) => _clients.TryRemove(KeyValuePair.Create(client.Name, client));
 
     /// <summary>The client with this name, or null.</summary>
-    public IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
+    internal IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
 }
 
 /// <summary>A client that keeps a connection.</summary>

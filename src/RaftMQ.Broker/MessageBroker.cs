@@ -114,4 +114,10 @@ public interface IClientConnection
     /// Waits until the protocol has memory for a large response. The session calls this before it reads a list.
     /// </summary>
     Task ReserveResponseAsync() => Task.CompletedTask;
+
+    /// <summary>
+    /// The current request for the audit log, in the protocol's terms: for HTTP, the method and the path. The session asks for
+    /// this when it changes the cluster, writes a backup, or closes a connection.
+    /// </summary>
+    (string Action, string Target) DescribeRequest() => (Protocol, "");
 }

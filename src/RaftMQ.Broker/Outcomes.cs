@@ -120,9 +120,11 @@ public static class Outcomes
             Reason.QueueFull, queue, reply, $"\"{queue}\" holds {Plural.Of(reply.Limit, "message")}, its limit (maxMessages)"),
         Refusal.QueueFull => OfTheQueue(
             Reason.QueueFull, queue, reply,
-            $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, its limit (maxBytes)"),
-        Refusal.MessageTooLarge when reply.Setting == QueueSetting.MaxBytes => OfTheQueue(
-            Reason.MessageTooLarge, queue, reply, $"at most {reply.Limit} bytes fit into \"{queue}\" (maxBytes of the queue)"),
+            $"with this message \"{queue}\" would hold more than {reply.Limit} bytes, "
+            + $"its limit ({SettingText.NameOf(reply.Setting)})"),
+        Refusal.MessageTooLarge when reply.Setting != QueueSetting.None => OfTheQueue(
+            Reason.MessageTooLarge, queue, reply,
+            $"at most {reply.Limit} bytes fit into \"{queue}\" ({SettingText.NameOf(reply.Setting)} of the queue)"),
         Refusal.MessageTooLarge => MessageTooLarge(reply.Limit, QueueName.Of(queue)),
         Refusal.InvalidName => new Problem(Reason.BadQueueName),
         Refusal.Locked => new Problem(Reason.QueueLocked, $"\"{queue}\"") { Queue = queue },

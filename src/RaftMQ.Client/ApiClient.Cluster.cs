@@ -44,16 +44,17 @@ public sealed partial class ApiClient
     }
 
     /// <summary>Starts to add a member, which may replace another member.</summary>
-    public Task AddMemberAsync(uint node, ChangeFields member, Deadline deadline, CancellationToken cancellation) =>
-        SendToLeaderAsync(new(HttpMethod.Put, $"cluster/members/{node}", Utf8(member)), deadline, null, cancellation);
+    public Task AddMemberAsync(uint node, AddMemberRequest member, Deadline deadline, CancellationToken cancellation) =>
+        SendToLeaderAsync(new(HttpMethod.Put, $"cluster/members/{node}", ApiJson.Utf8(member)), deadline, null, cancellation);
 
     /// <summary>Starts to remove a member.</summary>
     public Task RemoveMemberAsync(uint node, Deadline deadline, CancellationToken cancellation) =>
         SendToLeaderAsync(new(HttpMethod.Delete, $"cluster/members/{node}"), deadline, null, cancellation);
 
     /// <summary>Changes the addresses of a member.</summary>
-    public Task MoveMemberAsync(uint node, ChangeFields addresses, CancellationToken cancellation) => SendToLeaderAsync(
-        new(HttpMethod.Patch, $"cluster/members/{node}", Utf8(addresses)), new Deadline(MaxRetrySeconds), null, cancellation);
+    public Task MoveMemberAsync(uint node, MoveMemberRequest addresses, CancellationToken cancellation) => SendToLeaderAsync(
+        new(HttpMethod.Patch, $"cluster/members/{node}", ApiJson.Utf8(addresses)),
+        new Deadline(MaxRetrySeconds), null, cancellation);
 
     /// <summary>
     /// Transfers leadership. Without a successor, a retry would transfer leadership again. So that request is done as soon as the
@@ -63,7 +64,7 @@ public sealed partial class ApiClient
     public Task TransferLeadershipAsync(uint? successor, CancellationToken cancellation)
     {
         uint? first = null;
-        var request = new ApiRequest(HttpMethod.Put, "cluster/leader", Utf8(new ChangeFields { Node = successor }));
+        var request = new ApiRequest(HttpMethod.Put, "cluster/leader", ApiJson.Utf8(new TransferLeadershipRequest(successor)));
         return SendToLeaderAsync(
             request, new Deadline(MaxRetrySeconds), leader => successor is null && leader != (first ??= leader), cancellation);
     }
@@ -72,9 +73,6 @@ public sealed partial class ApiClient
     public async Task<ApiReply<ClusterLimitValues>> ClusterLimitsAsync(
         ClusterLimitValues changes, CancellationToken cancellation) =>
         new(await SendToLeaderAsync(LimitsRequest("cluster", changes), new Deadline(MaxRetrySeconds), null, cancellation));
-
-    private static byte[] Utf8(ChangeFields fields) =>
-        JsonSerializer.SerializeToUtf8Bytes(fields, ChangeFieldsJson.Default.ChangeFields);
 
     /// <summary>Retries a request until the cluster has started to execute it, for 1 to 30 seconds.</summary>
     /// <param name="isDoneUnder">For a request that is not idempotent: whether the request is done if this node leads.</param>

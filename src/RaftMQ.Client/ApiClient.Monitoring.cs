@@ -36,8 +36,8 @@ public sealed partial class ApiClient
     }
 
     /// <summary>Lists the AMQP connections that have a text in their id, address, name, user or virtual host.</summary>
-    public Task<ApiReply<EmptyResponse>> ListConnectionsAsync(string search, int limit, CancellationToken cancellation) =>
-        SendAsync<EmptyResponse>(
+    public Task<ApiReply<ConnectionList>> ListConnectionsAsync(string search, int limit, CancellationToken cancellation) =>
+        SendAsync<ConnectionList>(
             new(HttpMethod.Get, $"connections?limit={limit}&search={Uri.EscapeDataString(search)}"), cancellation);
 
     /// <summary>Closes an AMQP connection, or only one of its channels.</summary>

@@ -8,12 +8,11 @@ namespace RaftMQ.Contracts;
 public sealed record TransferLeadershipRequest([property: Range(1, uint.MaxValue)] uint? Node = null);
 
 /// <summary>A new member.</summary>
-/// <param name="Client">Required: the address for clients, as host:port.</param>
-/// <param name="Peer">Required: the address for the other nodes, as host:port.</param>
+/// <param name="Client">The address for clients, as host:port.</param>
+/// <param name="Peer">The address for the other nodes, as host:port.</param>
 /// <param name="Replaces">The member that leaves when the new member becomes a voter.</param>
 [Example("""{"client": "10.0.0.4:8080", "peer": "10.0.0.4:7001"}""")]
-public sealed record AddMemberRequest(
-    string? Client = null, string? Peer = null, [property: Range(1, uint.MaxValue)] uint? Replaces = null);
+public sealed record AddMemberRequest(string Client, string Peer, [property: Range(1, uint.MaxValue)] uint? Replaces = null);
 
 /// <summary>The new addresses of a member.</summary>
 /// <param name="Client">The address for clients, as host:port.</param>

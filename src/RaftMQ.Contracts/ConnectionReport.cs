@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>An AMQP connection.</summary>
@@ -31,8 +29,3 @@ public sealed record ConnectionList(IReadOnlyList<ConnectionReport> Connections,
     /// <summary>The maximum of offset plus limit.</summary>
     public const int MaxListed = 1_000;
 }
-
-/// <summary>Source-generated JSON for <see cref="ConnectionList"/>.</summary>
-[JsonSerializable(typeof(ConnectionList))]
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-public sealed partial class ConnectionListJson : JsonSerializerContext;

@@ -12,6 +12,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(TransferLeadershipRequest))]
 [JsonSerializable(typeof(AddMemberRequest))]
 [JsonSerializable(typeof(MoveMemberRequest))]
+[JsonSerializable(typeof(ConnectionList))]
 [JsonSerializable(typeof(QueueSettingValues))]
 [JsonSerializable(typeof(QueueListResponse))]
 [JsonSerializable(typeof(CreateQueueResponse))]

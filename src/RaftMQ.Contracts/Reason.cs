@@ -233,8 +233,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason BadMember = new(
         "bad-member",
         400,
-        "the number or the addresses of the member are not allowed",
-        "use a number of 1 or more, and two addresses as host:port");
+        "the id or the addresses of the member are not allowed",
+        "use an id of 1 or more, and two addresses as host:port");
 
     /// <summary>The value is not allowed for this limit of the cluster.</summary>
     public static readonly Reason BadLimit = new(

@@ -181,6 +181,7 @@ public sealed record EngineLimits
         EngineLimit.MaxMemoryBytes => this with { MaxMemoryBytes = value },
         EngineLimit.MaxWorkPerRequest => this with { MaxWorkPerRequest = (int)value },
         EngineLimit.MaxWorkPerEntry => this with { MaxWorkPerEntry = (int)value },
-        _ => this with { MaxBytes = value },
+        EngineLimit.MaxBytes => this with { MaxBytes = value },
+        _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "not a limit"),
     };
 }

@@ -41,7 +41,7 @@ public static class Holder
     public static bool IsReceive(ulong holder) => (holder & ReceiveBit) != 0;
 
     /// <summary>Whether no client has the message. Also true for 0, which marks a ready message.</summary>
-    public static bool IsNobody(ulong holder) => holder <= Retried;
+    public static bool IsQueue(ulong holder) => holder <= Retried;
 
     /// <summary>The run that a consumer or session belongs to.</summary>
     public static uint RunOf(ulong id) => (uint)(id >> 32);

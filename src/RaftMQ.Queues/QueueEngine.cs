@@ -215,9 +215,6 @@ public sealed class QueueEngine
     /// <summary>The run with this id, or null if it is not the last run of its node.</summary>
     public RunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
 
-    /// <summary>The name of the queue with this id, or null if the queue does not exist.</summary>
-    public QueueName? NameOfQueue(uint id) => _state.Queues.Find(id)?.Name;
-
     /// <summary>The queue with this name, or null.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 

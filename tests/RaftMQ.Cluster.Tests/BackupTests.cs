@@ -133,7 +133,7 @@ public sealed class BackupTests : IDisposable
         using RaftMqProcess process = RaftMqProcess.Start("backup", "--url", cluster[1].Url.ToString(), BackupPath);
 
         (await process.ExitAsync()).ShouldBe(6, process.Output);
-        process.Output.ShouldContain("answered 503");
+        process.Output.ShouldContain("responded 503");
         File.Exists(BackupPath).ShouldBeFalse();
     }
 

@@ -107,7 +107,7 @@ internal sealed class EngineInvariants
 
         foreach (
             IGrouping<ulong, StoredMessage> held in messages
-                .Where(message => !Holder.IsNobody(message.Holder) && !Holder.IsReceive(message.Holder))
+                .Where(message => !Holder.IsQueue(message.Holder) && !Holder.IsReceive(message.Holder))
                 .GroupBy(message => message.Holder))
         {
             Consumer consumer = state.Consumers.Find(held.Key).ShouldNotBeNull("Q5: a consumer that holds a message exists");

@@ -25,7 +25,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
 
     private void AddNode()
     {
-        Gauges("raftmq.node.info", null, "Always 1, with the number of the node and the version of the program", () =>
+        Gauges("raftmq.node.info", null, "Always 1, with the id of the node and the version of the program", () =>
             [new(1, new("node", $"{monitor.Node}"), new("version", monitor.Version))]);
         Flag("raftmq.node.ready", "1 if /healthz/ready succeeds", () => monitor.WhyNotReady() is null);
         Flag("raftmq.node.full", "1 if the disk or the memory of this node is full", () => !Status.AcceptsPublishes);

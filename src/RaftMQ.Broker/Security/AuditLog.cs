@@ -36,7 +36,7 @@ public sealed partial class AuditLog
     /// <summary>Records a request that is not an operation of the queue engine.</summary>
     /// <param name="action">What the client has requested.</param>
     /// <param name="target">The object of the request.</param>
-    public void Record(Caller caller, string action, string target, string outcome) =>
+    internal void Record(Caller caller, string action, string target, string outcome) =>
         Write(caller, action, target, "", outcome);
 
     /// <summary>Records a refusal. Rate limit: 20 a second. The next logged line counts the omitted refusals.</summary>
@@ -78,7 +78,7 @@ public sealed partial class AuditLog
 
     private string NameOf(uint virtualHost) =>
         _queues.Status.VirtualHosts.Cast<VirtualHostInfo?>().FirstOrDefault(host => host!.Value.Id == virtualHost)
-            ?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"number {virtualHost}");
+            ?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"id {virtualHost}");
 
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {

@@ -111,12 +111,6 @@ public sealed class Caller
 
     /// <summary>Checks the permissions of a request with one operation, executes the request, and audits a change.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
-    internal ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation) =>
-        Role == UserRole.Admin && !OperationTraits.Of(request.Kind).IsAudited
-            ? _access.Node.SubmitAsync(AsSender(request), cancellation)
-            : SubmitAsync(request, null, cancellation);
-
-    /// <inheritdoc cref="SubmitAsync(QueueRequest, CancellationToken)"/>
     /// <param name="consumer">The consumer that the request subscribes or cancels, or null.</param>
     internal async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)

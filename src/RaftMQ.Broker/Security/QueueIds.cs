@@ -51,7 +51,7 @@ internal sealed class QueueIds(KnownAccounts accounts)
     private async Task<Dictionary<uint, QueueName?>> ReadAsync(uint[] ids, CancellationToken cancellation)
     {
         (Dictionary<uint, QueueName?> names, uint next) = await accounts.ReadAsync(
-            state => (ids.ToDictionary(id => id, state.NameOfQueue), state.NextQueueId), cancellation);
+            state => (ids.ToDictionary(id => id, state.NameOf), state.NextQueueId), cancellation);
         if (ids.Any(id => id >= next && names[id] is null))
         {
             // Somebody else could create this queue before the request is executed.

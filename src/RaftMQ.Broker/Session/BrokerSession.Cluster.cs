@@ -11,7 +11,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker;
 
 // Members, leader, limits and backups. If "forward" is true, a follower forwards a change to the leader; otherwise the reply
-// names the leader. The protocol audits these calls, because the audit log names the HTTP method and path.
+// names the leader.
 public sealed partial class BrokerSession
 {
     /// <summary>The longest wait for the node's status to show a change, in steps of a millisecond.</summary>
@@ -83,7 +83,15 @@ public sealed partial class BrokerSession
     /// <exception cref="ProblemException">The backup could not begin, or the written data is incomplete.</exception>
     public async Task WriteBackupAsync(Stream output)
     {
-        await Caller.RequireAsync(UserRole.Admin, Aborted);
+        await AuditAsync(UserRole.Admin, async () =>
+        {
+            await CopyBackupAsync(output);
+            return Done;
+        });
+    }
+
+    private async Task CopyBackupAsync(Stream output)
+    {
         try
         {
             await foreach (ReadOnlyMemory<byte> chunk in Node.BackupAsync(Aborted))
@@ -116,7 +124,12 @@ public sealed partial class BrokerSession
 
     private async Task<ChangeReply> ChangeClusterAsync(UserRole role, ClusterChange change, bool forward)
     {
-        await Caller.RequireAsync(role, Aborted);
-        return await new ClusterChanges(Node, _broker.Configuration, _broker.Peers).ExecuteAsync(change, forward, Aborted);
+        ChangeReply reply = default!;
+        await AuditAsync(role, async () =>
+        {
+            reply = await new ClusterChanges(Node, _broker.Configuration, _broker.Peers).ExecuteAsync(change, forward, Aborted);
+            return reply.RedirectTo is null ? Done : Reason.NotLeader.Token;
+        });
+        return reply;
     }
 }

@@ -174,7 +174,7 @@ public sealed partial class BrokerSession
         }
 
         public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) =>
-            throw new InvariantViolatedException("no consumer has the number of a session");
+            throw new InvariantViolatedException("no consumer has the id of a session");
 
         public void OnEnded(SubscriptionEnd end) => session.Client.Close(SessionEnd.Lost);
     }

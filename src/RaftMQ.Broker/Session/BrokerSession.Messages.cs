@@ -169,7 +169,8 @@ public sealed partial class BrokerSession
             SkipsDeletedQueues = IsOpen,
         };
         QueueRequest request = Encode(transaction, StoredKeyOf(key));
-        OperationResult committed = Accept(await (_pause?.CommitAsync(SubmitOnceAsync, bytes) ?? SubmitOnceAsync()), OfRefusedPart);
+        OperationResult committed =
+            Accept(await (_pause?.CommitAsync(SubmitOnceAsync, bytes) ?? SubmitOnceAsync()), OfRefusedPart);
         foreach (Settle settle in transaction.Settles)
         {
             _deadLetters?.OnSettled(settle, Task.CompletedTask);

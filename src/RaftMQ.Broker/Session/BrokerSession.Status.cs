@@ -83,11 +83,11 @@ public sealed partial class BrokerSession
     /// <summary>Closes an AMQP connection on any node, or one of its channels. Needs the role operator.</summary>
     /// <param name="id">The id or the session of the connection.</param>
     /// <param name="reason">The text that the client of the closed connection receives.</param>
-    public async Task CloseConnectionAsync(string id, string reason, int? channel = null)
+    public Task CloseConnectionAsync(string id, string reason, int? channel = null) => AuditAsync(UserRole.Operator, async () =>
     {
-        await Caller.RequireAsync(UserRole.Operator, Aborted);
         await _broker.AllConnections.CloseAsync(new ConnectionClose(id, reason, channel));
-    }
+        return Done;
+    });
 
     /// <summary>The AMQP clients of this node, ordered by name. Needs the role monitor.</summary>
     public async ValueTask<IReadOnlyList<IListedClient>> ListLocalClientsAsync()
@@ -107,9 +107,13 @@ public sealed partial class BrokerSession
     /// <returns>False if no client has this name.</returns>
     public async ValueTask<bool> CloseLocalClientAsync(string name, string reason)
     {
-        await Caller.RequireAsync(UserRole.Operator, Aborted);
-        IListedClient? client = _broker.Clients.Find(name);
-        client?.Close(reason);
+        IListedClient? client = null;
+        await AuditAsync(UserRole.Operator, () =>
+        {
+            client = _broker.Clients.Find(name);
+            client?.Close(reason);
+            return Task.FromResult(client is null ? Reason.NotFound.Token : Done);
+        });
         return client is not null;
     }
 

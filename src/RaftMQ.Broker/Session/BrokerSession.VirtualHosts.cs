@@ -30,10 +30,12 @@ public sealed partial class BrokerSession
         await FindVirtualHostAsync(name) ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
 
     /// <summary>The virtual hosts that the client may see, each with the number of its queues.</summary>
-    public Task<(VirtualHostInfo Host, long Queues)[]> ListVirtualHostsAsync() => ListAsync(
+    /// <param name="isForResponse">False if the list is not sent to the client, and so needs no memory for a response.</param>
+    public Task<(VirtualHostInfo Host, long Queues)[]> ListVirtualHostsAsync(bool isForResponse = true) => ListAsync(
         null,
         state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Id, Resource.Queues))),
-        listed => listed.Host.Id);
+        listed => listed.Host.Id,
+        isForResponse);
 
     /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
     /// <param name="defaultQueueType">Classic or quorum also changes an existing virtual host; null keeps its type.</param>

@@ -21,6 +21,9 @@ namespace RaftMQ.Broker;
 /// </remarks>
 public sealed partial class BrokerSession
 {
+    /// <summary>The outcome of a successful request in the audit log.</summary>
+    private const string Done = "done";
+
     private readonly MessageBroker _broker;
     private readonly IClientConnection _connection;
 
@@ -64,6 +67,28 @@ public sealed partial class BrokerSession
     private async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null) =>
         await Caller.SubmitAsync(FromConnection(request), consumer, cancellation);
+
+    /// <summary>Requires a role, and audits work that is not an operation of the queue engine.</summary>
+    /// <param name="work">Returns the outcome: <see cref="Done"/>, or the token of a <see cref="Reason"/>.</param>
+    private async Task AuditAsync(UserRole role, Func<Task<string>> work)
+    {
+        await Caller.RequireAsync(role, Aborted);
+        (string action, string target) = _connection.DescribeRequest();
+        string outcome = "unknown";
+        try
+        {
+            outcome = await work();
+        }
+        catch (ProblemException refused)
+        {
+            outcome = refused.Problem.Reason.Token;
+            throw;
+        }
+        finally
+        {
+            _broker.Audit.Record(Caller, action, target, outcome);
+        }
+    }
 
     /// <summary>Returns a result, or throws its problem.</summary>
     private OperationResult Accept(in OperationResult result, Explain explain) =>

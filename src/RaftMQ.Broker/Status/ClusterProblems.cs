@@ -149,7 +149,7 @@ public static class ClusterProblems
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
         {
             return (
-                "member-down", $"does not respond node {all.Own.Cluster.Node}",
+                "member-down", $"does not respond to node {all.Own.Cluster.Node}",
                 $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
         }
 

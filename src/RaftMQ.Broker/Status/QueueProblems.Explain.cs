@@ -102,7 +102,7 @@ public static partial class QueueProblems
         string more = facts.Bindings.Count > MaxBindings ? " and more" : "";
         return facts.Bindings.Count == 0 ? null
             : $"it is bound to {string.Join(", ", bindings)}{more}; compare that with what the publishers send, because a "
-                + "message that fits no binding is dropped (raftmq_messages_unroutable_total in /metrics counts them)";
+                + "message that matches no binding is dropped (raftmq_messages_unroutable_total in /metrics counts them)";
     }
 
     private static string? DeadLetters(QueueFacts facts, QueueResponse info)
@@ -113,12 +113,12 @@ public static partial class QueueProblems
         {
             (not null, _) when facts.DeadLetterQueue is null =>
                 $"the queue for dead letters, {queue}, does not exist, {Consequence}; create it: "
-                + $"raftmq queue create {queue}{facts.HostOption}",
+                + $"raftmq queue create {Quoted(queue)}{facts.HostOption}",
             (not null, _) when IsFull(facts.DeadLetterQueue) && RefusesWhenFull(facts.DeadLetterQueue) =>
                 $"the queue for dead letters, {queue}, is full, {Consequence}; receive messages from it, or raise its limit",
             (null, not null) when !facts.HasDeadLetterExchange =>
                 $"the exchange for dead letters, {exchange}, does not exist, {Consequence}; create it: "
-                + $"raftmq exchange create {exchange}{facts.HostOption}",
+                + $"raftmq exchange create {Quoted(exchange)}{facts.HostOption}",
             _ => null,
         };
     }
@@ -179,5 +179,5 @@ public sealed record QueueFacts(string Queue)
     public IReadOnlyList<BindingResponse> Bindings { get; init; } = [];
 
     /// <summary>The queue as the argument of a command.</summary>
-    internal string Argument => Queue + HostOption;
+    internal string Argument => QueueProblems.Quoted(Queue) + HostOption;
 }

@@ -54,7 +54,7 @@ internal static class ClusterCommand
         {
             uint newcomer = arguments.GetValue(node);
             var deadline = new Deadline(arguments.GetValue(wait));
-            await cluster.Api.AddMemberAsync(newcomer, FieldsOf(arguments, client, peer), deadline, cancellation);
+            await cluster.Api.AddMemberAsync(newcomer, MemberOf(arguments, client, peer), deadline, cancellation);
             await cluster.UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart), deadline, cancellation,
                 undo: $"raftmq cluster remove {newcomer}");
@@ -93,10 +93,10 @@ internal static class ClusterCommand
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
-            ChangeFields fields = FieldsOf(arguments, client, peer) with { Replaces = leaves };
+            AddMemberRequest member = MemberOf(arguments, client, peer) with { Replaces = leaves };
             var deadline = new Deadline(arguments.GetValue(wait));
             string done = ClusterText.Replaced(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves, newcomer);
-            await cluster.Api.AddMemberAsync(newcomer, fields, deadline, cancellation);
+            await cluster.Api.AddMemberAsync(newcomer, member, deadline, cancellation);
             await cluster.UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
                 deadline, cancellation, done, undo: $"raftmq cluster remove {newcomer}");
@@ -116,7 +116,8 @@ internal static class ClusterCommand
         return Runs(command, url, async (cluster, arguments, cancellation) =>
         {
             uint moves = arguments.GetValue(node);
-            await cluster.Api.MoveMemberAsync(moves, FieldsOf(arguments, client, peer), cancellation);
+            AddMemberRequest member = MemberOf(arguments, client, peer);
+            await cluster.Api.MoveMemberAsync(moves, new MoveMemberRequest(member.Client, member.Peer), cancellation);
             string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
                 + $"{arguments.GetValue(peer)}";
             await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.Api.GetClusterAsync(cancellation), done)
@@ -185,11 +186,11 @@ internal static class ClusterCommand
             $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority, "
             + "beginning with raftmq secure authority add (docs/guides/secure-a-cluster.md#replace-the-authority)");
 
-    private static ChangeFields FieldsOf(ParseResult arguments, Option<string> client, Option<string> peer)
+    private static AddMemberRequest MemberOf(ParseResult arguments, Option<string> client, Option<string> peer)
     {
-        var fields = new ChangeFields { Client = arguments.GetRequiredValue(client), Peer = arguments.GetRequiredValue(peer) };
-        SharedOptions.RequireAddresses(fields.Client, fields.Peer);
-        return fields;
+        var member = new AddMemberRequest(arguments.GetRequiredValue(client), arguments.GetRequiredValue(peer));
+        SharedOptions.RequireAddresses(member.Client, member.Peer);
+        return member;
     }
 
     private static Option<string> Client()

@@ -29,7 +29,7 @@ internal static class DevAddCommand
         using ClusterCall cluster = plan.Connect();
         ClusterReport report = await cluster.Api.GetClusterAsync(deadline, cancellation);
         DevNode node = StartedBefore(plan, report) ?? Choose(folder, plan, report);
-        var addresses = new ChangeFields { Client = plan.ClientAddress(node.Id), Peer = node.PeerAddress };
+        var addresses = new AddMemberRequest(plan.ClientAddress(node.Id), node.PeerAddress);
         await cluster.Api.AddMemberAsync((uint)node.Id, addresses, deadline, cancellation);
         folder.Save(plan.With(node));
         await cluster.UntilAsync(

@@ -1,14 +1,14 @@
 using System.CommandLine;
-using System.Text.Json;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Watching;
 
 /// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>
 internal static class ConnectionCommand
 {
-    private const int MaxListed = 1_000;
+    private const int MaxListed = ConnectionList.MaxListed;
 
     public static Command Build() => new CommandWithExample(
         "connection", "List and close the AMQP connections of all nodes.", "raftmq connection list --search billing")
@@ -27,17 +27,18 @@ internal static class ConnectionCommand
         return command.Runs(
             async call =>
             {
-                ApiReply reply = await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
+                ApiReply<ConnectionList> reply =
+                    await call.Api.ListConnectionsAsync(call.Get(search) ?? "", MaxListed, call.Cancellation);
                 Table table = Rows.Of(
                     reply, "connections", "id", "name", "clientName", "user", "vhost", "channelCount", "consumers", "held",
                     "withoutConfirms");
                 call.Print(reply, table, "no connections");
-                foreach (JsonElement node in reply.Items("unreachable"))
+                foreach (uint node in reply.Value.Unreachable)
                 {
                     await Console.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
                 }
 
-                if (reply.Json.GetProperty("total").GetInt32() is > MaxListed and var total)
+                if (reply.Value.Total is > MaxListed and var total)
                 {
                     await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
                 }

@@ -22,11 +22,10 @@ internal static class ClusterEndpoints
 
         RouteGroupBuilder changes = routes.MapFeature("Cluster")
             .WithMetadata(_bodyLimit, new ProducesResponseTypeMetadata(StatusCodes.Status307TemporaryRedirect, typeof(void)));
-        Requirement admin = Requirement.Admin with { IsAudited = true };
-        changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator with { IsAudited = true });
-        changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(admin);
-        changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(admin);
-        changes.MapDelete("/v1/cluster/members/{node}", RemoveMemberAsync).Requires(admin);
+        changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator);
+        changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin);
+        changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin);
+        changes.MapDelete("/v1/cluster/members/{node}", RemoveMemberAsync).Requires(Requirement.Admin);
     }
 
     /// <summary>Show the members and the leader, as this node knows them.</summary>
@@ -62,13 +61,9 @@ internal static class ClusterEndpoints
     /// <response code="200">The change has begun.</response>
     /// <response code="307">Another node leads; Location has its address.</response>
     internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> AddMemberAsync(
-        HttpContext context, BrokerSession session, string node, JsonBody<AddMemberRequest> body, bool forward = false)
-    {
-        string example = JsonBody.ExampleOf<AddMemberRequest>();
-        return ResponseOf(context, await session.AddMemberAsync(
-            IdOf(node), body.Value.Client ?? throw JsonBody.Missing("client", example),
-            body.Value.Peer ?? throw JsonBody.Missing("peer", example), body.Value.Replaces, forward));
-    }
+        HttpContext context, BrokerSession session, string node, JsonBody<AddMemberRequest> body, bool forward = false) =>
+        ResponseOf(
+            context, await session.AddMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer, body.Value.Replaces, forward));
 
     /// <summary>Change the addresses of a member.</summary>
     /// <param name="node">The id of the node.</param>

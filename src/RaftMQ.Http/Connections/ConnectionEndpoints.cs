@@ -14,10 +14,9 @@ internal static class ConnectionEndpoints
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Cluster");
-        Requirement closes = Requirement.Operator with { IsAudited = true };
         api.MapGet("/v1/connections", ListConnectionsAsync).AndHead().Requires(Requirement.Monitor);
-        api.MapDelete("/v1/connections/{connection}", CloseConnectionAsync).Requires(closes);
-        api.MapDelete("/v1/connections/{connection}/channels/{channel}", CloseChannelAsync).Requires(closes);
+        api.MapDelete("/v1/connections/{connection}", CloseConnectionAsync).Requires(Requirement.Operator);
+        api.MapDelete("/v1/connections/{connection}/channels/{channel}", CloseChannelAsync).Requires(Requirement.Operator);
     }
 
     /// <summary>List the AMQP connections of all nodes.</summary>

@@ -22,7 +22,7 @@ internal sealed class ConnectionRoutes(HttpService service)
         reads.MapRead("/channels", async context => await ListChannelsAsync(context, await AllAsync(context)));
         reads.MapRead(
             "/connections/{connection}/channels", async context => await ListChannelsAsync(context, [await FindAsync(context)]));
-        routes.MapDelete("/connections/{connection}", CloseAsync).Requires(Requirement.Operator with { IsAudited = true });
+        routes.MapDelete("/connections/{connection}", CloseAsync).Requires(Requirement.Operator);
     }
 
     private static ValueTask<IReadOnlyList<IListedClient>> AllAsync(HttpContext context) =>

@@ -140,7 +140,8 @@ internal sealed class DefinitionRoutes(HttpService service)
         BrokerSession session = context.Session();
         await ForEachAsync(only is null ? all.List("vhosts") : [], host =>
             session.CreateVirtualHostAsync(host.Required("name"), VirtualHostRoutes.ReadQueueType(host)));
-        var hosts = (await session.ListVirtualHostsAsync()).ToDictionary(each => $"{each.Host.Name}", each => each.Host);
+        var hosts = (await session.ListVirtualHostsAsync(isForResponse: false))
+            .ToDictionary(each => $"{each.Host.Name}", each => each.Host);
 
         await ForEachAsync(all.List("parameters").Where(LimitRoutes.IsParameter), parameter =>
             session.ChangeVirtualHostLimitsAsync(HostOf(parameter), LimitRoutes.ReadParameter(parameter)));

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
@@ -38,7 +37,7 @@ internal sealed class AccessMiddleware(HttpService service)
             await PermitAsync(context, session, requirement, role);
         }
 
-        await (requirement.IsAudited ? AuditAsync(context, session.Caller, next) : next(context));
+        await next(context);
     }
 
     /// <summary><see cref="QueryCheck"/> later refuses a parameter that is there twice.</summary>
@@ -82,29 +81,6 @@ internal sealed class AccessMiddleware(HttpService service)
             var client = new Credentials(context.Connection.RemoteIpAddress);
             service.Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
             throw;
-        }
-    }
-
-    private async Task AuditAsync(HttpContext context, Caller caller, RequestDelegate next)
-    {
-        string outcome = "unknown";
-        try
-        {
-            await next(context);
-            outcome = context.RequestAborted.IsCancellationRequested ? outcome
-                : context.Response.StatusCode < StatusCodes.Status300MultipleChoices ? "done"
-                : context.Response.Headers[HeaderNames.Reason].FirstOrDefault() ?? Reason.NotLeader.Token;
-        }
-        catch (ProblemException refused)
-        {
-            outcome = refused.Problem.Reason.Token;
-            throw;
-        }
-        finally
-        {
-            // Without the query, where a client might put a secret.
-            string target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0];
-            service.Access.Audit.Record(caller, context.Request.Method, target, outcome);
         }
     }
 }

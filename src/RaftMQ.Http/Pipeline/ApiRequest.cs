@@ -39,6 +39,10 @@ internal sealed class ApiRequest : IClientConnection
 
     public Task ReserveResponseAsync() => Service.Lists.EnterAsync(_context);
 
+    /// <summary>Omits the query, where a client might put a secret.</summary>
+    public (string Action, string Target) DescribeRequest() =>
+        (_context.Request.Method, _context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0]);
+
     private Task AddHeadersAsync()
     {
         IHeaderDictionary headers = _context.Response.Headers;

@@ -25,7 +25,6 @@ internal static partial class HttpJson
             ClusterReportJson.Default,
             OverviewJson.Default,
             NodeReportJson.Default,
-            ConnectionListJson.Default,
             FrameworkJson.Default);
         return options;
     }

@@ -38,7 +38,4 @@ internal sealed record Requirement(UserRole? Role)
 
     /// <summary>See <see cref="Credentials.NeedsNoLeader"/>.</summary>
     public bool NeedsNoLeader { get; init; }
-
-    /// <summary>Whether the request goes into the audit log. The session audits operations on the queues by itself.</summary>
-    public bool IsAudited { get; init; }
 }

@@ -49,8 +49,8 @@ internal interface IOperation<TSelf> : IOperation
 }
 
 /// <summary>The properties that all operations of one kind share.</summary>
-/// <param name="KeyedResult">The result that an idempotency key remembers; the kind of the operation must then be below 32. Null
-/// if the operation allows no key, because repeating the operation is harmless.</param>
+/// <param name="KeyedResult">The result that an idempotency key remembers. Null if the operation allows no key, because
+/// repeating the operation is harmless.</param>
 /// <param name="IsAudited">Whether the audit log records the operation: true if a client uses it to change more than single
 /// messages and consumers.</param>
 public readonly record struct OperationTraits(Placement Placement, ResultKind? KeyedResult, bool IsAudited)

@@ -68,7 +68,7 @@ public sealed class EngineResults
     internal List<DeadLetterOutcome> DeadLetters { get; } = [];
 
     /// <summary>A range of <see cref="Requests"/>, without a copy.</summary>
-    public ReadOnlySpan<RequestResult> RepliesAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
+    public ReadOnlySpan<RequestResult> RequestsAt(Range places) => CollectionsMarshal.AsSpan(_requests)[places];
 
     /// <summary>The steps of <see cref="Queues.Work"/> of a range of executed requests.</summary>
     public long WorkOf(int first, int count) =>

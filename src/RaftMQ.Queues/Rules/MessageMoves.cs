@@ -18,7 +18,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         scope.Work += Work.Message;
         queue.Messages.Remove(stored);
         queue.CountTurn(stored);
-        if (Holder.IsNobody(stored.Holder))
+        if (Holder.IsQueue(stored.Holder))
         {
             return;
         }

@@ -35,7 +35,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         }
 
         // After its deadline a message has already returned. Only outcomes that remove it from the queue are still allowed.
-        bool isLate = Holder.IsNobody(stored.Holder)
+        bool isLate = Holder.IsQueue(stored.Holder)
             && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate
             ? SettleResult.Stale : SettleResult.Done;

@@ -118,7 +118,7 @@ internal sealed class Space(EngineState state)
     {
         Refusal = refusal,
         Setting = setting,
-        Limit = (setting == QueueSetting.MaxMessages ? queue.Settings.MaxMessages : queue.Settings.MaxBytes)!.Value,
+        Limit = queue.Settings[setting]!.Value,
         FullQueue = queue.Name.ToString(),
     };
 }

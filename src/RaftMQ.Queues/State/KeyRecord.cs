@@ -17,6 +17,9 @@ internal readonly record struct KeyRecord(ulong Value, uint SmallValue, uint Che
     private const int KindBits = 5;
     private const int RequestBits = HashBits + KindBits;
 
+    private static readonly byte[] KindCodes =
+        CodesOf([.. Enum.GetValues<OperationKind>().Where(kind => OperationTraits.Of(kind).MayHaveKey)]);
+
     public KeyRecord(KeyResult result, uint check, long expiresMs, uint request)
         : this(result.Value, result.SmallValue, check, ((ulong)expiresMs << RequestBits) | request)
     {
@@ -35,9 +38,26 @@ internal readonly record struct KeyRecord(ulong Value, uint SmallValue, uint Che
     /// The fingerprint of a request: its kind and 15 bits of its hash. The kind is exact, so a result is never read as the result
     /// of another operation, even if a client searches for hash collisions.
     /// </summary>
-    public static uint RequestOf(OperationKind kind, ulong hash)
+    public static uint RequestOf(OperationKind kind, ulong hash) =>
+        ((uint)KindCodes[(byte)kind] << HashBits) | ((uint)hash & ((1 << HashBits) - 1));
+
+    /// <summary>
+    /// Gives each kind that may have a key its own code of 5 bits. A kind below 32 is its own code. A higher kind gets the
+    /// lowest code that is still free, so a new kind changes no stored record.
+    /// </summary>
+    /// <param name="keyed">At most 32 kinds, in ascending order.</param>
+    /// <returns>The codes, indexed by kind.</returns>
+    public static byte[] CodesOf(OperationKind[] keyed)
     {
-        Invariant.Require((int)kind < 1 << KindBits, "the kind of an operation with a key fits into KeyRecord.KindBits");
-        return ((uint)kind << HashBits) | ((uint)hash & ((1 << HashBits) - 1));
+        Invariant.Require(keyed.Length <= 1 << KindBits, "each kind of operation with a key has a code of KeyRecord.KindBits");
+        int[] free = [.. Enumerable.Range(0, 1 << KindBits).Except(keyed.Select(kind => (int)kind))];
+        byte[] codes = new byte[byte.MaxValue + 1];
+        int used = 0;
+        foreach (int kind in keyed.Select(kind => (int)kind))
+        {
+            codes[kind] = (byte)(kind < 1 << KindBits ? kind : free[used++]);
+        }
+
+        return codes;
     }
 }

@@ -17,9 +17,9 @@ internal sealed class QueueMessages
     private readonly VirtualHostState _host;
 
     /// <summary>Message counts, indexed by the holders <see cref="Holder.Delayed"/> to <see cref="Holder.Retried"/>.</summary>
-    private readonly long[] _heldByNobody = new long[Holder.Retried + 1];
+    private readonly long[] _heldByQueue = new long[Holder.Retried + 1];
 
-    /// <summary>Body bytes, indexed like <see cref="_heldByNobody"/>. Index 0 is for the ready messages.</summary>
+    /// <summary>Body bytes, indexed like <see cref="_heldByQueue"/>. Index 0 is for the ready messages.</summary>
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>The bytes of delayed and isolated messages.</summary>
@@ -44,17 +44,17 @@ internal sealed class QueueMessages
 
     public long Ready => _ready.Count;
 
-    public long Delayed => _heldByNobody[Holder.Delayed];
+    public long Delayed => _heldByQueue[Holder.Delayed];
 
-    public long Isolated => _heldByNobody[Holder.Isolated];
+    public long Isolated => _heldByQueue[Holder.Isolated];
 
-    public long Parked => _heldByNobody[Holder.Parked];
+    public long Parked => _heldByQueue[Holder.Parked];
 
     /// <summary>How many dead letters wait to be sent.</summary>
-    public long DeadLetters => _heldByNobody[Holder.DeadLetter];
+    public long DeadLetters => _heldByQueue[Holder.DeadLetter];
 
     /// <summary>How many dead letters have found no queue with space, and are retried.</summary>
-    public long Retried => _heldByNobody[Holder.Retried];
+    public long Retried => _heldByQueue[Holder.Retried];
 
     public long Held => _held.Count - Delayed - Isolated - Parked - DeadLetters - Retried;
 
@@ -93,7 +93,7 @@ internal sealed class QueueMessages
             _deadlines.Add((ulong)untilMs, position);
         }
 
-        if (Holder.IsNobody(holder))
+        if (Holder.IsQueue(holder))
         {
             CountHeldByNobody(holder, message, 1);
         }
@@ -115,7 +115,7 @@ internal sealed class QueueMessages
             _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
         }
 
-        if (Holder.IsNobody(stored.Holder))
+        if (Holder.IsQueue(stored.Holder))
         {
             CountHeldByNobody(stored.Holder, stored.Message, -1);
         }
@@ -155,7 +155,7 @@ internal sealed class QueueMessages
         _deadlines.Clear();
         _byHolder.Clear();
         _origins.Clear();
-        Array.Clear(_heldByNobody);
+        Array.Clear(_heldByQueue);
         Array.Clear(_bodyBytes);
         (_waitingHeldBytes, _counted) = (0, 0);
     }
@@ -309,7 +309,7 @@ internal sealed class QueueMessages
 
     private void CountHeldByNobody(ulong holder, in Message message, int sign)
     {
-        _heldByNobody[holder] += sign;
+        _heldByQueue[holder] += sign;
         _bodyBytes[holder] += sign * (long)message.BodyLength;
         _waitingHeldBytes += holder is Holder.Delayed or Holder.Isolated ? sign * (long)message.Length : 0;
     }

@@ -349,7 +349,7 @@ internal sealed class ClientRequests(
     /// <summary>A list of publishes was applied, or the next part of it.</summary>
     private void OnListApplied(PendingOperation list, EngineResults results, Range places, LogIndex index)
     {
-        ReadOnlySpan<RequestResult> replies = results.RepliesAt(places);
+        ReadOnlySpan<RequestResult> replies = results.RequestsAt(places);
         if (replies.Length < list.Request.ListCount)
         {
             (list.PartResults ??= []).AddRange(replies);

@@ -42,7 +42,7 @@ public sealed class DroppedRequestsTests
             "  entry 2: 1 x declare-queue \"orders\" by user \"alice\"",
             "Kept, but without effect, perhaps because of a dropped request: 5 requests.",
             "  entries 3 to 4: 2 x publish \"orders\" by user \"alice\": no-route",
-            "  entry 4: 1 x take \"orders\" by user \"bob\": no-such-queue",
+            "  entry 4: 1 x receive \"orders\" by user \"bob\": no-such-queue",
             "  entry 4: 1 x settle by user \"bob\": a receipt does not match",
             "  entry 5: 1 x publish \"orders\" by user \"carol\": its run has ended or was never opened",
         ]);

@@ -54,7 +54,7 @@ public sealed class InspectCommandTests : IDisposable
             + "publish \"orders\" with an idempotency key",
             "         4       1  command     2023-11-14 22:13:20.004Z         32  batch 3 of run 1: publish \"orders\"",
             "            entries from 4 on are dropped here: replaced by entries of another leader",
-            "         4       1  command     2023-11-14 22:13:20.004Z         30  batch 3 of run 1: take \"orders\"",
+            "         4       1  command     2023-11-14 22:13:20.004Z         30  batch 3 of run 1: receive \"orders\"",
             ""]);
     }
 

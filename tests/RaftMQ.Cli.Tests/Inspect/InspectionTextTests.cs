@@ -45,7 +45,7 @@ public sealed class InspectionTextTests
                 EntryKind.Command,
                 NodeFolder.Requests(1, new Receive(QueueName.Of("a\u001b[2J\n\u009b" + new string('x', 200)), 1, 1))));
 
-        content.ShouldBe("batch 1 of run 1: take \"a\\u001B[2J\\n\\u009B" + new string('x', 80 - 7) + "…\"");
+        content.ShouldBe("batch 1 of run 1: receive \"a\\u001B[2J\\n\\u009B" + new string('x', 80 - 7) + "…\"");
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Cli.Tests.Queues;
@@ -34,7 +35,7 @@ public sealed class VirtualHostCommandTests
     [InlineData("user")]
     public async Task Limits_are_set_removed_and_shown(string kind)
     {
-        await using Http.Service service = await Http.Service.StartAsync();
+        await using Service service = await Service.StartAsync();
         await service.Put($"/v1/{kind}s/shop", kind == "user" ? "{}" : null);
         Task<(int, string, string)> RunAsync(params string[] more) =>
             Shell.RunAsync([kind, "limits", "shop", "--url", $"http://{service.Address}", .. more]);

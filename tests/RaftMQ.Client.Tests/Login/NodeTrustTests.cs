@@ -65,7 +65,7 @@ public sealed class NodeTrustTests : IDisposable
     {
         const string Redirect = "HTTP/1.1 307 Temporary Redirect\r\nLocation: https://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n";
 
-        (await AskAsync(Issue(Authority), Anna, Redirect)).Reply.Problem.ShouldContain("answered 307");
+        (await AskAsync(Issue(Authority), Anna, Redirect)).Reply.Problem.ShouldContain("responded 307");
     }
 
     [Theory]

@@ -164,7 +164,7 @@ public sealed class ManagementApiTests
     [InlineData("(", 1, "not a regular expression")]
     public async Task A_costly_pattern_for_a_list_is_refused(string pattern, int queues, string reason)
     {
-        await using Service service = await Service.StartAsync(new Queues.EngineLimits());
+        await using Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
         for (int i = 0; i < queues; i++)
         {
@@ -183,7 +183,7 @@ public sealed class ManagementApiTests
     [InlineData(".*?-07")]
     public async Task A_usual_pattern_filters_a_list(string pattern)
     {
-        await using Service service = await Service.StartAsync(new Queues.EngineLimits());
+        await using Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
         await service.Put("/api/queues/%2F/shard-07");
         await service.Put("/api/queues/%2F/other");

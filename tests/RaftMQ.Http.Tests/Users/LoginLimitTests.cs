@@ -3,7 +3,7 @@ using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Testing.Http;
-using static RaftMQ.Server.Tests.Security.SecuredService;
+using static RaftMQ.Testing.Http.SecuredService;
 
 namespace RaftMQ.Http.Tests.Users;
 

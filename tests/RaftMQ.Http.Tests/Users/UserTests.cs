@@ -119,6 +119,21 @@ public sealed class UserTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("/v1/cluster/members/2", "?forward=true", "done")]
+    [InlineData("/v1/connections/1-7", "?reason=secret", "no-such-connection")]
+    [InlineData("/api/connections/gone", "", "not-found")]
+    public async Task Removing_a_member_or_closing_a_connection_is_logged_with_its_outcome(
+        string path, string query, string outcome)
+    {
+        await Admin.Get("/v1/queues");
+        _node.Audit.Clear();
+
+        await Admin.Delete(path + query);
+
+        _node.Audit.ShouldBe([$"audit: admin from 127.0.0.1 (password): DELETE {path}; vhost \"\"; {outcome}"]);
+    }
+
+    [Theory]
     [InlineData("purge", "purge-queue jobs")]
     [InlineData("redrive", "redrive-queue jobs")]
     public async Task A_purge_or_redrive_is_logged_only_if_it_finds_a_message(string action, string line)

@@ -17,7 +17,7 @@ public sealed partial class ConsoleSiteTests
     [InlineData("/console/")]
     public async Task The_page_needs_no_login_and_has_a_strict_policy(string path)
     {
-        await using Security.SecuredService node = await Security.SecuredService.StartAsync();
+        await using SecuredService node = await SecuredService.StartAsync();
 
         Reply page = await node.With(null).Get(path);
 

@@ -251,7 +251,7 @@ internal sealed class Comparison
         new(queue.Id, queue.Name, queue.Settings, queue.Owner, queue.NextSequence, queue.Consumers.Count)
         {
             Ready = queue.HeldBy(0).Count(),
-            Held = queue.Messages.Count(message => !Holder.IsNobody(message.Holder)),
+            Held = queue.Messages.Count(message => !Holder.IsQueue(message.Holder)),
             Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter or Holder.Retried),
             Isolated = queue.HeldBy(Holder.Isolated).Count(),
             Parked = queue.HeldBy(Holder.Parked).Count(),

@@ -16,6 +16,7 @@ internal sealed class RandomHistory
     private readonly RandomChoices _random;
     private readonly RandomRequests _requests;
     private readonly Queue<HistoryStep> _planned = new();
+    private bool _hasPlanned;
 
     public RandomHistory(int seed, ModelEngine model)
     {
@@ -39,6 +40,7 @@ internal sealed class RandomHistory
         if (_planned.Count == 0)
         {
             Plan(isTimeDue);
+            _hasPlanned = true;
         }
 
         return _planned.Dequeue();
@@ -49,6 +51,10 @@ internal sealed class RandomHistory
         if (_seed % 200 == 6 && _model.Limits == new EngineLimits())
         {
             PlanDeadLettersWithoutSpace();
+        }
+        else if (_seed % 200 == 109 && !_hasPlanned)
+        {
+            PlanDeletionOfUsedVirtualHost();
         }
         else if (_model.Queues.Count == 0 && _seed % 2 == 0 && _model.Limits == new EngineLimits())
         {
@@ -91,6 +97,12 @@ internal sealed class RandomHistory
             Request.Encode(TestEngine.Message("a", "expires"), [])]));
         _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), 10));
     }
+
+    /// <summary>Another rare start: a virtual host is deleted while it has a queue.</summary>
+    private void PlanDeletionOfUsedVirtualHost() => _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [
+        Request.Encode(new CreateVirtualHost(Utf8Text.Of("h")), []),
+        Request.Encode(new DeclareQueue(QueueName.Of("a") with { VirtualHost = 1 }, QueueSettings.Default), []),
+        Request.Encode(new DeleteVirtualHost(Utf8Text.Of("h")), [])]));
 
     private void PlanBatch(int count)
     {

@@ -185,7 +185,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     {
         // Mostly messages that somebody holds, but also old receipts.
         (uint Queue, Receipt Receipt)[] held = [.. model.Queues.SelectMany(
-            queue => queue.Messages.Where(message => !Holder.IsNobody(message.Holder)),
+            queue => queue.Messages.Where(message => !Holder.IsQueue(message.Holder)),
             (queue, message) => (queue.Id, new Receipt(message.Position, message.DeliveryCount)))];
         IReadOnlyList<(uint Queue, Receipt Receipt)> receipts = held.Length > 0 && !random.OneIn(4) ? held : _receipts;
         if (receipts.Count == 0)

@@ -145,7 +145,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             Overflow = (QueueOverflow)own.Next(3),
             DeadLetters = HasDeadLetters && own.Next(4) != 0 ? NextDeadLetters(own, name) : null,
         };
-        return !HasTypes ? settings : settings with
+        settings = !HasTypes ? settings : settings with
         {
             Type = (QueueType)own.Next(3),
             CountedFailures = (FailureCounting)own.Next(3),
@@ -157,6 +157,14 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             MaxMessages = own.Next(2) == 0 ? own.Next(4) : null,
             Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : (QueueOverflow)own.Next(4),
         };
+
+        // The later rows of the table sometimes get a small value, so a new setting is compared with the model at once.
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Setting > QueueSetting.MaxParked && own.Next(4) == 0))
+        {
+            settings = row.With(settings, Math.Clamp(own.Next(40), row.Range.Min, row.Range.Max));
+        }
+
+        return settings;
     }
 
     private DeadLetterTarget NextDeadLetters(Random own, int name) =>

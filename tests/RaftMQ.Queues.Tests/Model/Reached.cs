@@ -60,7 +60,7 @@ internal sealed class Reached
         "queues a dead letter", "retries a dead letter", "is followed by a cut",
         "several deaths", "died twice for the same reason", "to several queues", "knows the id in some queues",
         "uses an alternate exchange", "deletes an exchange with its last binding",
-        "alone", "redelivered", "to a take", "to a consumer", "several pages", "skipped", "returned to a full queue",
+        "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 
     public void Count(ModelResults? results, Comparison comparison)
@@ -73,7 +73,7 @@ internal sealed class Reached
         results?.Events.ToList().ForEach(what => Add(what));
         foreach (ModelDelivery delivery in results?.Deliveries ?? [])
         {
-            Add(Holder.IsReceive(delivery.Message.Holder) ? "to a take" : "to a consumer");
+            Add(Holder.IsReceive(delivery.Message.Holder) ? "to a receive" : "to a consumer");
             Add("alone", delivery.Message.IsAlone);
             Add("redelivered", delivery.Message.IsRedelivered);
             Count(delivery.Message.Origin?.Deaths ?? []);

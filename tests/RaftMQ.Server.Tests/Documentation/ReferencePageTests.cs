@@ -5,6 +5,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Documentation;
 
@@ -127,7 +128,7 @@ public sealed partial class ReferencePageTests
     {
         string page = string.Join('\n', Page("configuration.md"));
         string example = page.Split("```json\n")[1].Split("```")[0];
-        using var file = new Configuration.ConfigurationFile(example);
+        using var file = new ConfigurationFile(example);
 
         file.Load().Configuration.Members.Count.ShouldBe(3);
     }

@@ -63,7 +63,7 @@ public sealed class AmqpCluster : IAsyncDisposable
         await cluster._nodes.StartAllAsync();
         foreach (uint id in cluster._nodes.Ids)
         {
-            await cluster.ListenAsync(id, limits ?? (options => options), access ?? new AccessOptions());
+            await cluster.ListenAsync(id, limits ?? (options => options), access ?? new() { PasswordIterations = 1 });
         }
 
         return cluster;

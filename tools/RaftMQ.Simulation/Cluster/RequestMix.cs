@@ -132,7 +132,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         Receipt[] ofConsumers =
         [
             .. Reference!.Messages(queue.Name)
-                .Where(message => !Holder.IsNobody(message.Holder) && message.UntilMs == long.MaxValue)
+                .Where(message => !Holder.IsQueue(message.Holder) && message.UntilMs == long.MaxValue)
                 .Select(message => new Receipt(message.Position, message.Message.DeliveryCount)),
         ];
 
@@ -208,7 +208,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             return publish;
         }
 
-        FieldTable copies = FieldTable.Of([new("a", 1L), new("BCC", (object?[])[random.OneOf<string>(_queues.AsSpan(1)), "a.b"])]);
+        FieldTable copies =
+            FieldTable.Of([new("a", 1L), new("BCC", (object?[])[random.OneOf<string>(_queues.AsSpan(1)), "a.b"])]);
         publish = publish with { MayBePartial = true, Priority = (byte)random.Below(8) };
         return random.Percent(70) ? publish : publish with
         {

@@ -114,7 +114,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
     {
         if (folder.Damage.Count > 0)
         {
-            cluster.Situations.Count(Situation.DamagedSnapshotIgnoredDamage);
+            cluster.Situations.Count(Situation.DamagedSnapshotSkipped);
         }
 
         if (folder.Restored is not { } restored)

@@ -101,7 +101,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
         Bind bind => bind.VirtualHost,
         SetPolicy set => set.Policy.VirtualHost,
         DeletePolicy delete => delete.VirtualHost,
-        _ => 0,
+        _ => operation.ChargedVirtualHost,
     };
 
     private void AddDone(Settle settle) =>

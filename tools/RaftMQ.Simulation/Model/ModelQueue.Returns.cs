@@ -25,7 +25,7 @@ internal sealed partial class ModelQueue
     public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
     {
         ModelMessage? message = Find(receipt.Position);
-        bool isHeld = message is not null && !Holder.IsNobody(message.Holder);
+        bool isHeld = message is not null && !Holder.IsQueue(message.Holder);
         bool needsHold = outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return message is null ? SettleResult.Gone
             : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld)
@@ -239,7 +239,7 @@ internal sealed partial class ModelQueue
             {
                 Holder.Parked => includesParked,
                 Holder.DeadLetter or Holder.Retried => IsNative,
-                _ => Holder.IsNobody(message.Holder),
+                _ => Holder.IsQueue(message.Holder),
             }),
             below);
         _newDepartures = 0;

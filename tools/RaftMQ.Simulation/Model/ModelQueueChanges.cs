@@ -86,7 +86,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(delete.Queue, delete.Session);
         refusal = refusal != Refusal.None ? refusal
             : delete.IfUnused && queue!.Consumers.Any(consumer => consumer.IsActive) ? Refusal.InUse
-            : delete.IfEmpty && queue!.Messages.Exists(each => !delete.IgnoresDelivered || Holder.IsNobody(each.Holder))
+            : delete.IfEmpty && queue!.Messages.Exists(each => !delete.IgnoresDelivered || Holder.IsQueue(each.Holder))
                 ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal != Refusal.None)

@@ -68,7 +68,7 @@ public enum Situation
     RestoredFromSnapshot,
 
     /// <summary>A damaged snapshot was skipped. An older snapshot or the log was used.</summary>
-    DamagedSnapshotIgnoredDamage,
+    DamagedSnapshotSkipped,
 
     /// <summary>The leader changed while a node received a snapshot.</summary>
     InstallDuringElection,

@@ -36,7 +36,7 @@ internal static class SituationMinimums
         new(Situation.LateMemberLostItsDisk, "voter that was added later lost its disk", Usual),
         new(Situation.BodyReadBack, "message read from disk", Usual),
         new(Situation.RestoredFromSnapshot, "node started from a snapshot", Usual),
-        new(Situation.DamagedSnapshotIgnoredDamage, "damaged snapshot skipped", Usual),
+        new(Situation.DamagedSnapshotSkipped, "damaged snapshot skipped", Usual),
         new(Situation.SnapshotInstalled, "snapshot installed from a leader", Usual),
         new(Situation.InstallDuringElection, "leader changed during a snapshot transfer", Usual),
         new(Situation.InstallOverConflictingLog, "snapshot replaced a conflicting log", Usual),
