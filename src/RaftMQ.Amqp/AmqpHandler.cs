@@ -10,21 +10,24 @@ namespace RaftMQ.Amqp;
 /// <summary>Serves AMQP 0-9-1 on the connections of a listener.</summary>
 public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogger logger) : ConnectionHandler
 {
-    /// <summary>With fewer clients, the shutdown is shorter in proportion.</summary>
+    /// <summary>
+    /// The number of clients from which <see cref="StopAsync"/> uses its full time. With fewer clients, the shutdown is shorter
+    /// in proportion.
+    /// </summary>
     private const int ManyClients = 100;
 
     private readonly NodeShares _shares = new(broker, options);
     private readonly CancellationTokenSource _stopping = new();
     private int _connections;
 
-    /// <summary>How much of <see cref="AmqpOptions.MaxMemoryBytes"/> is in use.</summary>
+    /// <summary>The number of bytes of <see cref="AmqpOptions.MaxMemoryBytes"/> that are in use.</summary>
     internal long MemoryBytes => _shares.Memory.UsedBytes;
 
-    /// <summary>The memory of the publishes that wait for space.</summary>
+    /// <summary>The memory, in bytes, of the publishes that are paused because the broker is full.</summary>
     internal long PausedBytes => _shares.Publishes.PausedBytes;
 
     /// <summary>Drains a stopping node. The clients are closed one by one, so that they do not all reconnect at once.</summary>
-    /// <param name="time">The time over which many clients are spread.</param>
+    /// <param name="time">The time over which the closing of the clients is spread.</param>
     public async Task StopAsync(TimeSpan time)
     {
         IReadOnlyList<IListedClient> clients = broker.Clients.All;

@@ -51,7 +51,9 @@ internal sealed class AmqpChannel
 
     public CancelNotices Cancels { get; }
 
-    /// <summary>The prefetch of all consumers together; null if the client has never set it.</summary>
+    /// <summary>
+    /// The prefetch limit that all consumers of the channel share; null if the client has never set such a limit.
+    /// </summary>
     public SharedPrefetch? Prefetch { get; set; }
 
     /// <summary>Whether the client gets no more messages.</summary>
@@ -73,7 +75,7 @@ internal sealed class AmqpChannel
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>
         Connection.Outbox.Send(FrameWriter.Method(Number, method, arguments));
 
-    /// <summary>Submits what the client has published and settled since the last call.</summary>
+    /// <summary>Submits the messages that the client has published or settled since the last call.</summary>
     public ValueTask SendCollectedAsync()
     {
         ValueTask published = _publishes.Publisher.SendAsync();
@@ -81,7 +83,9 @@ internal sealed class AmqpChannel
         return published;
     }
 
-    /// <summary>Submits the settlements, and resumes the deliveries that have waited for them.</summary>
+    /// <summary>
+    /// Submits the collected settlements, and resumes the deliveries that were held back by too many unsettled messages.
+    /// </summary>
     public void SendSettlements()
     {
         Settlements.Send();
@@ -89,7 +93,10 @@ internal sealed class AmqpChannel
         GrantWithheldPrefetch();
     }
 
-    /// <summary>Stops a consumer without a prefetch count while the delivery tags use too much memory.</summary>
+    /// <summary>
+    /// Pauses a consumer that has no prefetch count, if the channel's unsettled messages use too much memory. Returns whether the
+    /// consumer was paused.
+    /// </summary>
     public bool TryWithholdPrefetch(AmqpConsumer consumer)
     {
         bool isTooMuch = HoldsTooMuch;
@@ -148,7 +155,8 @@ internal sealed class AmqpChannel
         }
         catch (Exception refused) when (refused is AmqpException or ProblemException)
         {
-            // The methods translate most problems, because only they know the subject. The others name an exchange, or nothing.
+            // Most methods translate their own problems, because only the method knows which queue or exchange is concerned. A
+            // problem that arrives here concerns an exchange, or no object at all.
             AmqpException wrong = refused is ProblemException { Problem: var problem }
                 ? Connection.RefusalOf(problem, $"exchange '{problem.Exchange}'")
                 : (AmqpException)refused;
@@ -189,7 +197,8 @@ internal sealed class AmqpChannel
         await EndWithConnectionAsync();
         if (Unsettled.Count > 0)
         {
-            // The messages of all consumers return together, so that they keep their order. No own consumer may get them.
+            // The messages of all consumers return together, so that they keep their order. Deliveries stop first, so that no
+            // consumer of this channel receives the messages again.
             await _consumers.StopDeliveriesAsync();
             ReturnAll(SettleOutcome.Close);
             Settlements.Send();
@@ -201,7 +210,10 @@ internal sealed class AmqpChannel
         await Settlements.Returned;
     }
 
-    /// <summary>Completes what the client has sent, and frees the memory. The end of the session returns the messages.</summary>
+    /// <summary>
+    /// Ends the channel: flushes the client's publishes and settlements, and frees the memory. The unsettled messages are not
+    /// returned here; the end of the session returns them.
+    /// </summary>
     public async Task EndWithConnectionAsync()
     {
         _hasEnded = true;
@@ -214,7 +226,7 @@ internal sealed class AmqpChannel
         await Session.WaitForDeadLettersAsync();
     }
 
-    /// <summary>Ends when all unsent deliveries are in the outbox.</summary>
+    /// <summary>Stops new deliveries. The task completes when all deliveries that are not sent yet are in the outbox.</summary>
     public async Task StopDeliveriesAsync()
     {
         await _consumers.StopDeliveriesAsync();
@@ -222,7 +234,7 @@ internal sealed class AmqpChannel
         Prefetch?.Resume();
     }
 
-    /// <summary>Returns all messages that the client has not settled.</summary>
+    /// <summary>Returns all messages that the client has not settled to their queues.</summary>
     public void ReturnAll(SettleOutcome outcome = SettleOutcome.Release)
     {
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(0))
@@ -314,8 +326,10 @@ internal sealed class AmqpChannel
     }
 
     /// <summary>
-    /// A worker publishes its result, then acknowledges its input. A crash must not keep only the acknowledgement, so the
-    /// publish goes to the node first. The acknowledgement overtakes only a paused publish, because it may free the space.
+    /// Handles <c>basic.ack</c>, <c>basic.nack</c> and <c>basic.reject</c>. Earlier publishes are submitted first: a worker
+    /// publishes its result and then acknowledges its input, and a crash must not keep only the acknowledgement. The
+    /// acknowledgement overtakes only a paused publish, because the acknowledgement may free the space that the publish waits
+    /// for.
     /// </summary>
     private async ValueTask SettleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {

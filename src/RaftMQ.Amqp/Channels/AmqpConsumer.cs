@@ -9,14 +9,17 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class AmqpConsumer : IConsumer
 {
     /// <summary>
-    /// The most messages that wait for the socket if the client has set no prefetch count. A quorum queue of RabbitMQ uses the
-    /// same value for a prefetch count of 0.
+    /// The maximum number of messages that wait for the socket if the client has set no prefetch count. A quorum queue of
+    /// RabbitMQ uses the same value for a prefetch count of 0.
     /// </summary>
     public const int Window = 2_000;
 
     private const int Grant = Window / 2;
 
-    /// <summary>This object and its subscription, the headers of its names, and its entries in the tables of the node.</summary>
+    /// <summary>
+    /// The fixed memory of a consumer: this object, its subscription, the object headers of its names, and its entries in the
+    /// tables of the node.
+    /// </summary>
     private const int ObjectBytes = 400;
 
     private volatile bool _isMetered;
@@ -34,7 +37,7 @@ internal sealed class AmqpConsumer : IConsumer
 
     public string Tag { get; }
 
-    /// <summary>The consumer tag as each delivery has it.</summary>
+    /// <summary>The consumer tag, encoded once for use in every <c>basic.deliver</c>.</summary>
     public ReadOnlyMemory<byte> EncodedTag { get; }
 
     public required QueueName Queue { get; init; }
@@ -54,7 +57,10 @@ internal sealed class AmqpConsumer : IConsumer
     /// <summary>Whether the client has cancelled the consumer, or the subscription has ended by itself.</summary>
     public bool IsCancelled { get; private set; }
 
-    /// <summary>Chooses the prefetch for a prefetch count. With the count 0, only the socket limits the deliveries.</summary>
+    /// <summary>
+    /// Converts the client's prefetch count into the prefetch of the subscription. With the count 0, only the speed of the socket
+    /// limits the deliveries.
+    /// </summary>
     public Prefetch UsePrefetchCount(int count)
     {
         _isMetered = count == 0 && !NeedsNoAck;
@@ -62,7 +68,7 @@ internal sealed class AmqpConsumer : IConsumer
         return new Prefetch(count == 0 ? Window : count, _isMetered);
     }
 
-    /// <summary>A message leaves the outbox. Only the outbox's loop calls this method.</summary>
+    /// <summary>Called when a message of this consumer leaves the outbox. Only the outbox's loop calls this method.</summary>
     public void OnSending()
     {
         if (_isMetered && ++_sentSinceGrant == Grant)
@@ -75,7 +81,10 @@ internal sealed class AmqpConsumer : IConsumer
         }
     }
 
-    /// <summary>Replaces the metered prefetch that the sent messages have used.</summary>
+    /// <summary>
+    /// Allows the subscription more deliveries, to replace the messages that were sent. Used only if the client has set no
+    /// prefetch count.
+    /// </summary>
     public void GrantPrefetch() => Subscription.Grant(Grant);
 
     /// <summary>Sends <c>basic.consume-ok</c> here, so that it comes before the first delivery.</summary>
@@ -99,7 +108,7 @@ internal sealed class AmqpConsumer : IConsumer
         }
     }
 
-    /// <summary>The client has cancelled the consumer.</summary>
+    /// <summary>Called when the client has cancelled the consumer.</summary>
     public void OnCancelled()
     {
         IsCancelled = true;

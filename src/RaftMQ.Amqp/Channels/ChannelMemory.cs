@@ -6,7 +6,8 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class ChannelMemory(AmqpConnection connection)
 {
     /// <summary>
-    /// The objects of a channel. They count only after the close; until then the limit of channels covers them.
+    /// The memory of the objects of a channel. This memory is counted only after the channel is closed; until then, the limit on
+    /// the number of channels bounds it.
     /// </summary>
     private const int ChannelBytes = 4 * 1024;
 
@@ -18,15 +19,15 @@ internal sealed class ChannelMemory(AmqpConnection connection)
     /// <inheritdoc cref="ClientMemory.Account.IsScarce"/>
     public bool IsScarce => connection.Memory.IsScarce;
 
-    /// <summary>Counts a part of the incomplete message or of the open transaction.</summary>
-    /// <exception cref="Wire.AmqpException">The virtual host has used up its share.</exception>
+    /// <summary>Reserves memory for a part of the incomplete message or of the open transaction.</summary>
+    /// <exception cref="Wire.AmqpException">The virtual host has used up its share of the memory.</exception>
     public void Reserve(long bytes)
     {
         connection.Memory.Reserve(bytes, _reserved);
         _reserved += bytes;
     }
 
-    /// <summary>Frees what <see cref="Reserve"/> has counted.</summary>
+    /// <summary>Frees memory that <see cref="Reserve"/> has reserved.</summary>
     public void Release(long bytes)
     {
         if (bytes != 0)
@@ -49,14 +50,20 @@ internal sealed class ChannelMemory(AmqpConnection connection)
         }
     }
 
-    /// <summary>Frees the memory of an object after the outbox has sent its messages, which may refer to the object.</summary>
+    /// <summary>
+    /// Stops counting the memory of an object, but only after the outbox has sent the messages that wait now. These messages may
+    /// still refer to the object.
+    /// </summary>
     public void FreeAfterOutbox(long bytes)
     {
         Add(-bytes);
         connection.Outbox.CountUntilSent(bytes);
     }
 
-    /// <summary>Frees the closed channel after the outbox has sent its messages, which keep the channel in memory.</summary>
+    /// <summary>
+    /// Stops counting the memory of the closed channel, but only after the outbox has sent the messages that wait now. These
+    /// messages keep the channel in memory.
+    /// </summary>
     public void Close()
     {
         lock (_gate)

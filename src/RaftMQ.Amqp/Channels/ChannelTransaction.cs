@@ -8,7 +8,9 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>Collects the publishes and settlements of a transaction. The commit submits them as one atomic request.</summary>
 internal sealed class ChannelTransaction(AmqpChannel channel)
 {
-    /// <summary>The slot of a message in a list that grows by doubling, and the headers of its arrays.</summary>
+    /// <summary>
+    /// The memory overhead of one published message: its slot in a list that grows by doubling, and the headers of its arrays.
+    /// </summary>
     private const int PublishBytes = 384;
     private const int SettlementBytes = 96;
 
@@ -21,7 +23,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     /// <summary>Whether the client has sent <c>tx.select</c>.</summary>
     public bool IsOn { get; private set; }
 
-    /// <summary>Checks a message, and keeps a copy until the client commits.</summary>
+    /// <summary>Checks a published message, and keeps a copy of the message until the client commits.</summary>
     public async ValueTask AddAsync(NewMessage message)
     {
         await channel.Session.CheckPublishAsync(message);
@@ -90,7 +92,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     private async ValueTask CommitAsync()
     {
-        // The receipts have the id of their queue. No reply text needs its name.
+        // The queue name is left empty: each receipt comes with the id of its queue, and no error text needs the name.
         Settlement[] settlements =
         [
             .. _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group => new Settlement(

@@ -11,7 +11,7 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>A message on its way to a consumer. After it enters the outbox, only the outbox's loop touches its payload.</summary>
 internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery delivery)
 {
-    /// <summary>This object and its place in a queue.</summary>
+    /// <summary>The memory of this object and of its slot in the outbox's queue.</summary>
     private const int OwnBytes = 136;
 
     /// <summary>
@@ -22,7 +22,8 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     private const int ArrayHeaderBytes = 32;
 
     /// <summary>
-    /// The most bytes that the replica's thread copies. A larger payload keeps its log entry, or is loaded later.
+    /// The maximum size of a payload that the replica's thread copies. A larger payload keeps its whole log entry in memory, or
+    /// is loaded later.
     /// </summary>
     private const int MaxCopiedBytes = 64 * 1024;
 
@@ -31,7 +32,9 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>The encoded payload, if it came with the delivery.</summary>
     private ReadOnlyMemory<byte> _kept;
 
-    /// <summary>Boxed, because most waiting messages have no loaded payload.</summary>
+    /// <summary>
+    /// The payload that was loaded from the log. It is boxed, because most waiting messages have no loaded payload.
+    /// </summary>
     private StrongBox<MessageContent>? _loaded;
     private bool _hasLeftQueue;
     private bool _isWritten;
@@ -88,7 +91,8 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     }
 
     /// <summary>
-    /// Adds the origin to <see cref="ObjectBytes"/>, because the message keeps the origin after its queue is deleted.
+    /// Adds the memory of the message's <see cref="Origin"/> to <see cref="ObjectBytes"/>. This object keeps the origin in memory
+    /// even after the queue is deleted.
     /// </summary>
     public void CountOrigin()
     {
@@ -160,7 +164,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         return _isWritten = end == body.Length;
     }
 
-    /// <summary>The socket has accepted the message.</summary>
+    /// <summary>Called when the socket has accepted the message.</summary>
     public void OnWritten()
     {
         if (consumer.NeedsNoAck && _isWritten)
@@ -169,7 +173,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         }
     }
 
-    /// <summary>The socket has accepted all messages that were written together with this message.</summary>
+    /// <summary>Called when the socket has accepted all messages that were written together with this message.</summary>
     public void OnAllWritten()
     {
         if (consumer.NeedsNoAck || !_isWritten)

@@ -52,7 +52,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         _consumers.Clear();
     }
 
-    /// <summary>Also applies to running consumers, so a client may change its prefetch at any time.</summary>
+    /// <summary>
+    /// Handles <c>basic.qos</c>. The new count also applies to running consumers, so a client may change its prefetch at any
+    /// time.
+    /// </summary>
     private async ValueTask SetPrefetchAsync(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
@@ -138,7 +141,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
     }
 
-    /// <summary>Forgets the consumers of deleted queues, so that their tags are free.</summary>
+    /// <summary>Removes the consumers of deleted queues, so that the client can use their consumer tags again.</summary>
     private void RemoveCancelled()
     {
         foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled).ToList())
@@ -175,7 +178,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Replies.Begin(tag);
     }
 
-    /// <summary>The priority is null if <c>x-priority</c> is not an integer.</summary>
+    /// <summary>
+    /// Reads the arguments of <c>basic.consume</c>. The priority is null if <c>x-priority</c> is not an integer.
+    /// </summary>
     private (QueueName Queue, string Tag, byte Flags, long? Priority) ReadConsume(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
@@ -266,7 +271,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         return tag;
     }
 
-    /// <summary>Returns all messages that the client has not settled.</summary>
+    /// <summary>Handles <c>basic.recover</c>: returns all messages that the client has not settled to their queues.</summary>
     private ValueTask RecoverAsync(AmqpMethod method, ReadOnlyMemory<byte> payload)
     {
         if ((new ArgumentReader(payload).Octet() & 1) == 0)

@@ -14,7 +14,10 @@ internal sealed class DirectReplies(AmqpChannel channel)
     /// <summary>The name of the pseudo-queue.</summary>
     public const string QueueName = "amq.rabbitmq.reply-to";
 
-    /// <summary>Replies have no prefetch, so this limit closes a client that does not read them.</summary>
+    /// <summary>
+    /// The maximum size of the replies that wait in the outbox. Above this size the connection is closed, because no prefetch
+    /// limits the replies.
+    /// </summary>
     private const int MaxWaitingBytes = 2 * MessageContent.MaxBodyBytes;
 
     private ReplyAddress? _address;

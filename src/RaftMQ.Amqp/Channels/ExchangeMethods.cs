@@ -21,7 +21,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
 
     private uint Host => Session.VirtualHost.Id;
 
-    /// <exception cref="AmqpException">The name is that of the default exchange.</exception>
+    /// <exception cref="AmqpException">The name is empty, which stands for the default exchange.</exception>
     public static Utf8Text NotDefault(Utf8Text name) =>
         name.IsEmpty ? throw new AmqpException(ReplyCode.AccessRefused, "operation not permitted on the default exchange") : name;
 

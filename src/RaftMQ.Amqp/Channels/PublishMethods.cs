@@ -30,7 +30,9 @@ internal sealed class PublishMethods : IPublishListener
     private readonly AmqpChannel _channel;
     private readonly ChannelTransaction _transaction;
 
-    /// <summary>Exchange, routing key and small properties. The next message reuses the array.</summary>
+    /// <summary>
+    /// The buffer for the exchange, the routing key and small properties of a message. The next message reuses it.
+    /// </summary>
     private readonly byte[] _head = new byte[HeadBytes];
 
     /// <summary>The size of properties that are not in <see cref="_head"/>.</summary>
@@ -49,10 +51,10 @@ internal sealed class PublishMethods : IPublishListener
 
     // Only the publisher's background loop uses the three fields below.
 
-    /// <summary>The tag of the last message that has its result; 0 while the client wants no confirms.</summary>
+    /// <summary>The confirm tag of the last message whose result is known; 0 while the client wants no confirms.</summary>
     private ulong _lastTag;
 
-    /// <summary>The tag up to which the next <c>basic.ack</c> confirms; 0 if no confirm is due.</summary>
+    /// <summary>The highest tag that the next <c>basic.ack</c> will confirm; 0 if there is nothing to confirm.</summary>
     private ulong _dueTag;
 
     /// <summary>Whether a message got neither an ack nor a nack. A later ack would wrongly include that message.</summary>
@@ -74,14 +76,14 @@ internal sealed class PublishMethods : IPublishListener
 
     public bool IsClosing => _channel.IsClosing;
 
-    /// <summary>Whether the rest of a message must follow.</summary>
+    /// <summary>Whether a message has begun, and more of its frames must follow.</summary>
     public bool IsUnderWay => _next != FrameType.Method;
 
-    /// <summary>Counts a tick of a timer. Thread-safe.</summary>
+    /// <summary>Counts a tick of the timer that detects slow publishes. Thread-safe.</summary>
     /// <returns>How many ticks the current message has been in progress; 0 if there is no current message.</returns>
     public int CountTick() => IsUnderWay ? Interlocked.Increment(ref _ticks) : 0;
 
-    /// <summary>Handles the method frame. Ends when the publisher has space for the message.</summary>
+    /// <summary>Handles the method frame. The task completes when the publisher has space for the message.</summary>
     public ValueTask BeginAsync(ref ArgumentReader arguments)
     {
         arguments.Short();
@@ -119,7 +121,7 @@ internal sealed class PublishMethods : IPublishListener
 
         if (_received < _size)
         {
-            // Only a client that may publish this message may keep memory for its parts.
+            // Check the permission early, so that a client without permission cannot use memory with an incomplete message.
             return _received == 0 && _properties.Length <= HeadBytes ? ValueTask.CompletedTask
                 : _channel.Session.CheckPublishAsync(
                     new NewMessage(new(_exchange, _routingKey, default)) { VirtualHost = _channel.Session.VirtualHost.Id });
@@ -174,7 +176,7 @@ internal sealed class PublishMethods : IPublishListener
         }
         else if (problem.Refusal == Refusal.NoSuchVirtualHost || problem.Reason == Reason.OutcomeUnknown)
         {
-            // A nack would claim that the message is not stored.
+            // Close the connection instead of sending a nack, because a nack would claim that the message is not stored.
             _hasGap = true;
             connection.Close(Refusals.OfLostMessage(problem));
         }
@@ -183,7 +185,7 @@ internal sealed class PublishMethods : IPublishListener
             SendResult(AmqpMethod.BasicNack, tag, isMultiple: false);
             if (Refusals.IsNoLeader(problem))
             {
-                // Another node may be able to store the message.
+                // Close the connection, so that the client tries another node, which may be able to store the message.
                 connection.Close(Refusals.OfLostMessage(problem));
             }
         }
@@ -196,7 +198,9 @@ internal sealed class PublishMethods : IPublishListener
 
     public void OnDropped() => _hasGap = true;
 
-    /// <summary>Confirms all due messages with one <c>basic.ack</c>. Refused messages have had their nack before.</summary>
+    /// <summary>
+    /// Confirms all stored messages with one <c>basic.ack</c>. The nacks of refused messages were sent earlier.
+    /// </summary>
     public void Flush()
     {
         if (_dueTag != 0 && !IsClosing && !_hasGap)
@@ -235,7 +239,7 @@ internal sealed class PublishMethods : IPublishListener
             return _transaction.AddAsync(message);
         }
 
-        // A client that waits for a direct reply notices if its request or the reply is lost.
+        // No warning for direct reply-to: a client that waits for a reply notices if its request or the reply is lost.
         bool mustWarn = !HasConfirms && !_channel.Connection.PublishesWithoutConfirms && !_channel.Replies.IsOn
             && !DirectReply.HasPrefix(message.Content.RoutingKey.Span);
         return mustWarn ? WarnAfterAsync(Publisher.PublishAsync(message)) : Publisher.PublishAsync(message);
@@ -247,12 +251,16 @@ internal sealed class PublishMethods : IPublishListener
         _channel.Connection.RecordUnconfirmedPublish();
     }
 
-    /// <summary>The body counts in the memory of the channel until the publish window counts it.</summary>
+    /// <summary>
+    /// Submits a message whose body came in several frames. The body counts in the channel's memory until the broker's limit on
+    /// publishes in flight counts it.
+    /// </summary>
     private async ValueTask SendPartsAsync(ValueTask collected)
     {
         await collected;
 
-        // The request has a copy. Only that copy stays in memory while the request waits for the window.
+        // The request has its own copy of the body. Drop this buffer, so that only one copy stays in memory while the request
+        // waits to be submitted.
         int bytes = _parts.Length;
         _parts = [];
         await _channel.SendCollectedAsync();
@@ -294,7 +302,7 @@ internal sealed class PublishMethods : IPublishListener
 
     private byte[] KeepLarge(ReadOnlySpan<byte> properties)
     {
-        // Usual headers are never refused.
+        // Only large properties are reserved, which can fail. Properties of a usual size are never refused.
         if (properties.Length > BodyBudget.SmallBytes)
         {
             _channel.Memory.Reserve(properties.Length);
@@ -359,7 +367,7 @@ internal sealed class PublishMethods : IPublishListener
             throw new AmqpException(ReplyCode.SyntaxError, "the properties of a message are not valid");
         }
 
-        // RabbitMQ's consumers get the number without a sign and leading zeros.
+        // As in RabbitMQ, consumers get the expiration without a sign and without leading zeros.
         if (properties.Expiration is ['+' or '-' or '0', _, ..] && long.TryParse(properties.Expiration, out long timeToLiveMs))
         {
             ReadOnlyMemory<byte> plain = PropertyBytes.With(

@@ -36,7 +36,9 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
-    /// <summary>The queue with a name. An empty name stands for the queue that was declared last.</summary>
+    /// <summary>
+    /// Resolves a queue name from the client. An empty name stands for the queue that the channel has declared last.
+    /// </summary>
     public QueueName Named(ReadOnlyMemory<byte> name) =>
         !name.IsEmpty ? new QueueName(name.ToArray(), Session.VirtualHost.Id)
             : !_last.Utf8.IsEmpty ? _last
@@ -76,7 +78,10 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         }
     }
 
-    /// <summary>A quorum queue of RabbitMQ counts every holder of a message, and no inactive single active consumer.</summary>
+    /// <summary>
+    /// The consumer count for <c>queue.declare-ok</c>. As in RabbitMQ, a quorum queue counts every consumer that holds a message,
+    /// and does not count the inactive consumers of a queue with a single active consumer.
+    /// </summary>
     private static int ConsumerCountOf(QueueInfo queue) => queue.Settings.Type != QueueType.Quorum ? queue.Subscribed
         : queue.Consumers - (queue.Settings.SingleActiveConsumer ? Math.Max(0, queue.Subscribed - 1) : 0);
 
@@ -87,7 +92,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
-            // An empty change checks the owner, and counts as a use of the queue.
+            // A change request without changes checks who owns the queue. It also counts as a use, which delays the expiry.
             await Connection.ExecuteAsync(Session.ChangeQueueAsync(name, new SettingChanges()), $"queue '{name}'");
         }
 

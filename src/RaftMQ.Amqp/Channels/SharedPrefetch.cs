@@ -17,12 +17,14 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
     private readonly HashSet<ConsumerMessage> _resumed = [];
     private Queue<ConsumerMessage> _waiting = new();
 
-    /// <summary>The most unsettled messages; 0 for no limit.</summary>
+    /// <summary>The maximum number of unsettled messages; 0 for no limit.</summary>
     public int Limit { get; set; }
 
     private bool HasSpace => Limit == 0 || channel.Unsettled.OfConsumers + _resumed.Count < Limit;
 
-    /// <summary>Begins a message if the limit and the order allow it. Otherwise the message waits.</summary>
+    /// <summary>
+    /// Starts to write a message, if the limit allows it and no earlier message waits. Otherwise the message waits here.
+    /// </summary>
     /// <returns>Whether the body must follow.</returns>
     public bool Begin(ConsumerMessage message, FrameWriter frames)
     {

@@ -6,13 +6,19 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>
 /// The unsettled messages of a channel, by delivery tag. Thread-safe: the outbox adds while the client settles.
 /// </summary>
-/// <param name="memory">Counts the table. A tag outlives its deleted queue, so no other limit covers the table.</param>
+/// <param name="memory">
+/// Counts the memory of the table. No other limit bounds the table, because a delivery tag stays here even after its queue is
+/// deleted.
+/// </param>
 internal sealed class UnsettledMessages(ChannelMemory memory)
 {
-    /// <summary>An entry of the table and its bucket.</summary>
+    /// <summary>The memory of one entry of the table, including its hash bucket.</summary>
     private const int PlaceBytes = 64;
 
-    /// <summary>A table of this size does not shrink, so that a usual prefetch allocates nothing.</summary>
+    /// <summary>
+    /// The capacity up to which the table is not shrunk, unless memory is scarce. So a consumer with a usual prefetch causes no
+    /// repeated allocations.
+    /// </summary>
     private const int KeptCapacity = 8_192;
     private const int ScarceKeptCapacity = 64;
 
@@ -23,7 +29,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private int _uncommitted;
     private int _countedCapacity;
 
-    /// <summary>All lower tags are settled.</summary>
+    /// <summary>The lowest delivery tag that may be unsettled. All lower tags are settled.</summary>
     private ulong _lowest = 1;
 
     public int Count
@@ -38,8 +44,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     }
 
     /// <summary>
-    /// The messages that count for the shared prefetch: all but those of <c>basic.get</c>, even if the open transaction settles
-    /// them.
+    /// The number of messages that count for the shared prefetch. Messages from <c>basic.get</c> do not count. Messages that the
+    /// open transaction has settled still count.
     /// </summary>
     public int OfConsumers
     {
@@ -118,7 +124,9 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         }
     }
 
-    /// <summary>Removes the messages that a transaction settles. They count until <see cref="EndTransaction"/>.</summary>
+    /// <summary>
+    /// Removes the messages that a transaction settles. They count for the shared prefetch until <see cref="EndTransaction"/>.
+    /// </summary>
     /// <exception cref="AmqpException">The tag is unknown.</exception>
     public List<UnsettledMessage> TakeForTransaction(ulong tag, bool isMultiple)
     {
@@ -172,7 +180,8 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     }
 
     /// <summary>
-    /// The tags to look up. The whole range may be too long, because the client may have settled billions singly.
+    /// The tags up to <paramref name="last"/> that may be unsettled, in order. A long range is not enumerated, because the client
+    /// may have settled billions of its tags one by one.
     /// </summary>
     private IEnumerable<ulong> TagsUpTo(ulong last) => last < _lowest + (ulong)_byTag.Count && last >= _lowest
         ? Enumerable.Sequence(_lowest, last, 1UL)

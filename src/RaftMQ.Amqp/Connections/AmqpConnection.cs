@@ -12,7 +12,7 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>Opens and closes the connection of one client, and has what its channels share.</summary>
+/// <summary>The connection of one client. Opens and closes the connection, and holds the state that its channels share.</summary>
 internal sealed class AmqpConnection : IConnectedClient, IDisposable
 {
     private const int ConfirmsPollMs = 5;
@@ -28,13 +28,13 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
     private readonly Timer _deadline;
 
-    /// <summary>Ends when the node's <c>connection.close</c> is in the outbox.</summary>
+    /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
     private Task _closing = Task.CompletedTask;
 
     /// <summary>The code with which the node has closed the connection, if any.</summary>
     private ReplyCode? _closedWith;
 
-    /// <summary>Null until the connection is open and counts for the limits.</summary>
+    /// <summary>The entry in the broker's list of clients. Null until the connection is open and counts for the limits.</summary>
     private ListedClient? _listed;
 
     public AmqpConnection(ConnectionContext socket, NodeShares shares, ILogger logger)
@@ -54,10 +54,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     public ClientMemory.Account Memory { get; }
 
-    /// <summary>Null before the login. Channels exist only after the login.</summary>
+    /// <summary>The session with the broker. Null before the login; channels exist only after the login.</summary>
     public BrokerSession Session { get; set; } = null!;
 
-    /// <summary>The largest frame that is allowed now.</summary>
+    /// <summary>The current maximum size of a frame, in bytes.</summary>
     public int MaxFrameBytes { get; set; }
 
     /// <summary>Whether the client has the capability <c>consumer_cancel_notify</c>.</summary>
@@ -96,7 +96,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             stopping.Register(() => Close(new AmqpException(ReplyCode.ConnectionForced, Refusals.Stopping)));
         try
         {
-            // Without a leader, close the socket before connection.start. Later, clients report any end as a wrong password.
+            // Without a leader, close the socket before connection.start. If the socket closes later in the handshake, clients
+            // report a wrong password.
             if (await IsAmqpAsync() && await Shares.Broker.ReachesLeaderAsync())
             {
                 await ServeAsync();
@@ -108,7 +109,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
         catch (Exception gone) when (IsDisconnect(gone))
         {
-            // The client has disconnected, or must be disconnected without a reason.
+            // The client has disconnected, or the node closes the socket without sending a reason.
         }
         catch (Exception error)
         {
@@ -120,7 +121,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>Awaits a request of the session, and translates its refusal.</summary>
+    /// <summary>Awaits a request of the session. If the request is refused, translates the refusal into an AMQP error.</summary>
     /// <param name="what">The subject of the request, for example "queue 'a'".</param>
     /// <exception cref="AmqpException">The request was refused.</exception>
     public async Task ExecuteAsync(Task request, string what)
@@ -142,8 +143,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         return await request;
     }
 
-    /// <summary>As <see cref="ExecuteAsync(Task, string)"/>, but a missing subject is no error.</summary>
-    /// <returns>False if the subject is missing.</returns>
+    /// <summary>Like <see cref="ExecuteAsync(Task, string)"/>, but a missing queue or exchange is not an error.</summary>
+    /// <returns>False if the queue or exchange does not exist.</returns>
     public async Task<bool> ExecuteIfFoundAsync(Task request, string what)
     {
         try
@@ -246,7 +247,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>Replies to the header of another protocol with AMQP's header, as the specification requires.</summary>
+    /// <summary>
+    /// Reads the protocol header, and returns whether it is that of AMQP 0-9-1. If not, sends the correct header to the client,
+    /// as the specification requires.
+    /// </summary>
     private async Task<bool> IsAmqpAsync()
     {
         PipeReader input = _socket.Transport.Input;
@@ -288,7 +292,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>A client that does not read cannot get the reason, and would keep its memory until the deadline.</summary>
+    /// <summary>
+    /// Closes the connection to free its memory. A client that does not read is aborted at once: it cannot receive the reason,
+    /// and would keep its memory until the deadline.
+    /// </summary>
     private void OnEvicted()
     {
         Close(Memory.Refusal());
@@ -300,7 +307,10 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         }
     }
 
-    /// <summary>A client that is asked to leave first gets its confirms. Otherwise it would publish the messages again.</summary>
+    /// <summary>
+    /// Sends <c>connection.close</c>. With the code 320, waits briefly for the pending confirms first. Otherwise the client would
+    /// publish those messages again.
+    /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
         long began = Stopwatch.GetTimestamp();
@@ -318,7 +328,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     {
         if (_listed is not null)
         {
-            // Before connection.close-ok, so that a client at its limit can connect again at once.
+            // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
             Shares.Limits.Remove(Session, Resource.Connections);
             Shares.Limits.Remove(Session, Resource.Channels, _frames.Channels.Count());
         }
@@ -331,7 +341,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
         await _closing;
 
-        // These two codes are no fault of the client.
+        // The connection is lost if the client did not close it. These two codes are excluded: they are not the client's fault.
         bool isLost = _frames.LastMethod == AmqpMethod.None
             && _closedWith is not (ReplyCode.ConnectionForced or ReplyCode.ResourceError);
         if (isLost)
@@ -363,8 +373,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     }
 
     /// <summary>
-    /// Sends the rest, and lets a client that knows of the close disconnect first. If the node closed the socket while the client
-    /// still sends, the client would get a reset instead of the node's last method.
+    /// Sends the rest of the outbox. If the client knows that the connection is closing, waits until the client disconnects. If
+    /// the node closed the socket while the client still sends, the client would get a TCP reset instead of the node's last
+    /// method.
     /// </summary>
     private async Task LingerAsync(Task sending, bool wasTold)
     {

@@ -3,22 +3,22 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>The limits of AMQP connections.</summary>
 public sealed record AmqpOptions
 {
-    /// <summary>The most connections.</summary>
+    /// <summary>The maximum number of connections.</summary>
     public int MaxConnections { get; init; } = 4_096;
 
-    /// <summary>The most connections that have not logged in yet.</summary>
+    /// <summary>The maximum number of connections that have not logged in yet.</summary>
     public int MaxHandshakes { get; init; } = 1_024;
 
-    /// <summary>The most messages of all clients that wait for their confirm.</summary>
+    /// <summary>The maximum number of published messages that wait for their confirm, for all clients together.</summary>
     public int MaxPublishes { get; init; } = 8_192;
 
-    /// <summary>The most bytes of the messages that wait for their confirm. A single message may be larger.</summary>
+    /// <summary>The maximum total size of the messages that wait for their confirm. A single message may be larger.</summary>
     public long MaxPublishBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// The most bytes that all connections keep in memory: unsent frames, incomplete frames and messages, open transactions,
-    /// consumers and delivery tags. A single message or transaction may be larger. Paused publishes get another quarter of this
-    /// value.
+    /// The maximum memory of all connections together: unsent frames, incomplete frames and messages, open transactions,
+    /// consumers and delivery tags. A single message or transaction may be larger. Paused publishes have a separate limit, which
+    /// is a quarter of this value.
     /// </summary>
     public long MaxMemoryBytes { get; init; } = 512 * 1024 * 1024;
 
@@ -28,13 +28,13 @@ public sealed record AmqpOptions
     /// </summary>
     public int ConnectionBytes { get; init; } = 64 * 1024;
 
-    /// <summary>The most channels of all connections together.</summary>
+    /// <summary>The maximum number of channels of all connections together.</summary>
     public int MaxNodeChannels { get; init; } = 65_536;
 
-    /// <summary>The most channels of a connection.</summary>
+    /// <summary>The maximum number of channels of one connection.</summary>
     public int MaxChannels { get; init; } = 2_047;
 
-    /// <summary>The largest frame in bytes.</summary>
+    /// <summary>The maximum size of a frame, in bytes.</summary>
     public int MaxFrameBytes { get; init; } = 128 * 1024;
 
     /// <summary>

@@ -22,8 +22,9 @@ internal sealed class ClientLimits
     }
 
     /// <summary>
-    /// Counts a connection or a channel. Counting comes before asking the other nodes, so two nodes never both give away the last
-    /// place. Without a limit of the user or the virtual host, no node is asked.
+    /// Counts a new connection or channel, and checks the limits. This node counts first and then asks the other nodes, so two
+    /// nodes never both admit a client to the last free slot. If neither the user nor the virtual host has a limit, no other node
+    /// is asked.
     /// </summary>
     /// <exception cref="AmqpException">A limit is reached. Then nothing is counted.</exception>
     public async ValueTask AddAsync(BrokerSession session, Resource resource)
@@ -46,7 +47,7 @@ internal sealed class ClientLimits
             };
         }
 
-        // These are the words of RabbitMQ.
+        // The error texts are the same as in RabbitMQ.
         string? RefusalInCluster(ClientUse use) =>
             use.OfVirtualHost > ofHost ? $"access to vhost '{session.VirtualHost.Name}' refused for user '{key.User}': "
                 + $"connection limit ({ofHost}) is reached"
@@ -67,7 +68,7 @@ internal sealed class ClientLimits
         string unit = ResourceRow.Of(resource).Unit;
         int ofUser = resource == Resource.Channels ? _access.MaxChannelsPerUser : _access.MaxConnectionsPerUser;
 
-        // The guest stands for everybody.
+        // The limit per user does not apply to the guest, because many different clients share that login.
         return here.OfUser > ofUser && login.Method != LoginMethod.Guest
                 ? $"user '{login.User}' has {ofUser} {unit} on this node, the limit (security.max{resource}PerUser)"
             : here.IsWithinShareOf(_counts.Limits[resource]) ? null

@@ -7,10 +7,14 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>
 /// The memory of all connections of a node. The virtual hosts share it (decision 0033). Thread-safe.
 /// <list type="bullet">
-/// <item>Memory that is optional, or can be waited for, gets only half of a share: <see cref="Account.TryAdd"/>,
-/// <see cref="Account.LeaseAsync"/>.</item>
-/// <item>Incomplete messages and transactions are refused at the share: <see cref="Account.Reserve"/>.</item>
-/// <item>Other memory is counted after allocation: <see cref="Account.Add"/>. Above the share, a client is evicted.</item>
+/// <item>
+/// Memory that is optional, or that the caller can wait for, may fill only half of a virtual host's share:
+/// <see cref="Account.TryAdd"/>, <see cref="Account.LeaseAsync"/>.
+/// </item>
+/// <item>Incomplete messages and transactions are refused when the share is full: <see cref="Account.Reserve"/>.</item>
+/// <item>
+/// Other memory is counted after allocation: <see cref="Account.Add"/>. If the share is exceeded, a client is evicted.
+/// </item>
 /// </list>
 /// </summary>
 /// <param name="freeBytes">See <see cref="AmqpOptions.ConnectionBytes"/>.</param>
@@ -29,7 +33,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
     /// <summary>The counted bytes of all connections.</summary>
     public long UsedBytes => _all.Total;
 
-    /// <summary>Evicted connections are left out: their memory is about to be freed.</summary>
+    /// <summary>
+    /// The memory limit of a virtual host. Evicted connections do not count, because their memory is about to be freed.
+    /// </summary>
     private long ShareOf(Host host) => SharedLimit.ShareOf(_limit, _all.Staying - host.Use.Staying);
 
     private bool FitsHalfShare(Host host, long bytes) => host.Waiting.Count == 0 && IsWithinHalfShare(host, bytes);
@@ -38,7 +44,8 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         host.Use.Total + bytes <= SharedLimit.ShareOf(_limit, _all.Total - host.Use.Total) / 2;
 
     /// <summary>
-    /// Each virtual host may have one lease above half of its share, so that a message of any size gets through.
+    /// Whether a lease can be granted now. Each virtual host may have one lease that exceeds half of its share, so that a message
+    /// of any size can be delivered.
     /// </summary>
     private bool CanLease(Host host, long bytes) =>
         IsWithinHalfShare(host, bytes) || _all.Leased == 0 || (host.Use.Leased == 0 && _all.Total <= _limit);
@@ -62,8 +69,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
     }
 
     /// <summary>
-    /// Evicts one connection of the virtual host that uses most. If stalled connections have most of its memory, the largest
-    /// stalled connection is evicted; otherwise the largest of all.
+    /// Evicts one connection of the virtual host that uses the most memory. If stalled connections hold more than half of that
+    /// memory, the largest stalled connection is evicted. Otherwise the largest of all its connections is evicted, unless
+    /// <paramref name="onlyStalled"/> is set.
     /// </summary>
     private bool TryEvict(bool onlyStalled)
     {
@@ -102,7 +110,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         /// <summary>The <see cref="Stopwatch"/> timestamp since which a frame is incomplete; 0 if none is.</summary>
         public long PartialFrameSince { get; set; }
 
-        /// <summary>The counted bytes that only the client can free. The node can give up a lease.</summary>
+        /// <summary>
+        /// The counted bytes that only the client can free. Leased memory is not included, because the node can free it.
+        /// </summary>
         internal long OwnBytes => CountedOf(_added) + _reserved;
 
         internal bool IsStalled => IsLongAgo(BlockedSince) || IsLongAgo(PartialFrameSince);
@@ -114,7 +124,8 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             + "read, acknowledge and commit earlier, or try again later");
 
         /// <summary>
-        /// Assigns the account to a virtual host. Nothing counts earlier: before the login, all frames are small.
+        /// Assigns the account to a virtual host. No memory is counted before this call; during the handshake, all frames are
+        /// small.
         /// </summary>
         public void Open(uint virtualHost)
         {
@@ -130,7 +141,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>Frees everything. Later calls count nothing.</summary>
+        /// <summary>Frees all memory of the account. After this call, the account counts no more memory.</summary>
         public void Dispose()
         {
             lock (memory._gate)
@@ -164,12 +175,13 @@ internal sealed class ClientMemory(long limit, int freeBytes)
                     return;
                 }
 
-                // Reserve may fill the share. The next reply must not evict a client because of reserved memory.
+                // Reserved memory alone may fill the share, and the next small reply must not evict a client then. So evict only
+                // if the added memory is more than 1/16 of the share.
                 while (_host is { } host && !_isEvicted && CountedOf(_added) > 0
                     && host.Use.Staying > memory.ShareOf(host) && host.Use.Added > memory.ShareOf(host) / 16
                     && memory.TryEvict(onlyStalled: false))
                 {
-                    // The next round checks whether that was enough.
+                    // The loop condition checks whether the eviction has freed enough.
                 }
             }
         }
@@ -186,15 +198,18 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         }
 
         /// <summary>
-        /// Counts a part of a message or transaction. Refuses instead of waiting, because waiting could deadlock.
+        /// Reserves memory for a part of a message or transaction. Refuses instead of waiting, because waiting could deadlock.
         /// </summary>
-        /// <param name="earlierBytes">What the channel has reserved. A channel that is nearly alone is never refused.</param>
-        /// <exception cref="AmqpException">The virtual host has used up its share.</exception>
+        /// <param name="earlierBytes">
+        /// The bytes that the channel has reserved so far. The channel is never refused if all other memory together is at most
+        /// 1/16 of the limit.
+        /// </param>
+        /// <exception cref="AmqpException">The virtual host has used up its share of the memory.</exception>
         public void Reserve(long bytes, long earlierBytes)
         {
             lock (memory._gate)
             {
-                // Leases do not count: they end soon, and a publisher must not be refused for a consumer's turn.
+                // Leases do not count. They end soon, and a publisher must not be refused because a consumer is loading messages.
                 while (_host is { } host && memory._all.Total - memory._all.Leased - earlierBytes > memory._limit / 16)
                 {
                     bool isFarAbove = memory._all.Total - memory._all.Leased + bytes > memory._limit + (memory._limit / 8);
@@ -213,7 +228,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>Frees what <see cref="Reserve"/> has counted.</summary>
+        /// <summary>Frees memory that <see cref="Reserve"/> has reserved.</summary>
         public void Release(long bytes)
         {
             lock (memory._gate)
@@ -223,7 +238,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             }
         }
 
-        /// <summary>As <see cref="LeaseAsync"/>, but only while memory is not scarce.</summary>
+        /// <summary>Like <see cref="LeaseAsync"/>, but does not wait. Returns false if memory is scarce.</summary>
         public bool TryLease(long bytes)
         {
             lock (memory._gate)
@@ -235,8 +250,9 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         }
 
         /// <summary>
-        /// Waits in turn for memory to load messages. The holder must call <see cref="EndLease"/> soon while
-        /// <see cref="IsScarce"/>. <see cref="CancelLease"/> and an eviction end the wait without a lease.
+        /// Waits for a lease: memory that the connection borrows to load payloads. Leases are granted in order. While
+        /// <see cref="IsScarce"/> is true, the caller must call <see cref="EndLease"/> soon. <see cref="CancelLease"/> and an
+        /// eviction end the wait without a lease.
         /// </summary>
         public Task LeaseAsync(long bytes)
         {
@@ -309,7 +325,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         }
     }
 
-    /// <summary>Sums of counted bytes.</summary>
+    /// <summary>The memory use of one virtual host or of the whole node, in bytes.</summary>
     private sealed class Use
     {
         public long Total { get; private set; }

@@ -7,12 +7,15 @@ namespace RaftMQ.Amqp.Connections;
 /// <summary>The periodic checks of an open connection: heartbeats, slow publishes and consumer timeouts.</summary>
 internal sealed class ConnectionTimers : IAsyncDisposable
 {
-    /// <summary>Two heartbeat intervals, because each interval has two ticks.</summary>
+    /// <summary>The maximum number of ticks without input from the client. Four ticks are two heartbeat intervals.</summary>
     private const int MaxSilentTicks = 4;
 
     private const int TicksPerPublishLimit = 10;
 
-    /// <summary>A timeout check reads all unsettled messages. So the next check comes one tick later for each so many.</summary>
+    /// <summary>
+    /// The next check for consumer timeouts is delayed by one tick for every so many unsettled messages, because a check reads
+    /// all of them.
+    /// </summary>
     private const int MessagesPerTimeoutTick = 20_000;
 
     private static readonly TimeSpan TimeoutTick = TimeSpan.FromSeconds(1);
@@ -91,7 +94,8 @@ internal sealed class ConnectionTimers : IAsyncDisposable
                 continue;
             }
 
-            // While a pause keeps the node from reading, acknowledgements may wait in the socket.
+            // While publishes are paused, the node may not read, and acknowledgements may wait in the socket. So the age of a
+            // message counts only from the time at which the node began to read again.
             long readSinceMs = _connection.Session.LastUnreadMs;
             List<(ushort Channel, uint Queue, long AgeMs)> oldest = [];
             int messages = 0;
@@ -120,7 +124,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
         {
             if (ageMs > timeoutMs)
             {
-                // The first two sentences are RabbitMQ's. People search for them.
+                // The first two sentences are the same as in RabbitMQ, because people search for them.
                 _frames.RequestClose(
                     channel,
                     $"delivery acknowledgement on channel {channel} timed out. Timeout value used: {timeoutMs} ms. "

@@ -22,7 +22,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>The channels that have had frames in the current read.</summary>
     private readonly List<AmqpChannel> _used = [];
 
-    /// <summary>The channels that other threads want closed, with the reasons.</summary>
+    /// <summary>The channels that other threads have asked this loop to close, each with the reason.</summary>
     private ImmutableDictionary<ushort, string>? _toClose;
     private volatile int _reads;
     private volatile bool _isWaiting;
@@ -34,7 +34,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     public AmqpMethod LastMethod { get; private set; }
 
-    /// <summary>Counts the reads from the socket. It rises while the client is alive.</summary>
+    /// <summary>The number of reads from the socket so far. The number rises while the client is alive.</summary>
     public int Reads => _reads;
 
     /// <summary>Whether the node waits for the client to send or to read. False while the node waits for the cluster.</summary>
@@ -103,7 +103,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     ValueTask<bool> handled = handle(frame);
                     if (!handled.IsCompleted)
                     {
-                        // The payload may have been copied out of the buffer, and into a request.
+                        // Count the payload twice more: it may have been copied out of the buffer, and again into a request.
                         Count(readBytes + (2 * frame.Payload.Length));
                     }
 
@@ -152,8 +152,8 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
 
         if (connection.HasEnded)
         {
-            // The specification discards all methods after the node's connection.close. That includes acknowledgements:
-            // an acknowledgement must not count if the publish before it was discarded.
+            // The specification says to discard all methods after the node's connection.close. That includes acknowledgements: an
+            // acknowledgement must not take effect if the publish before it was discarded.
             return true;
         }
 
@@ -241,7 +241,10 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         channel.Reply(AmqpMethod.ChannelOpenOk, writer => writer.Long(0));
     }
 
-    /// <summary>Submits what the frames of one read have published and settled, and closes the requested channels.</summary>
+    /// <summary>
+    /// Submits the publishes and settlements of one read from the socket. Then closes the channels that other threads have asked
+    /// to close.
+    /// </summary>
     private async Task OnReadAsync()
     {
         foreach (AmqpChannel channel in _used)
@@ -280,11 +283,11 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
             _memory.PartialFrameSince = Stopwatch.GetTimestamp();
         }
 
-        // The socket begins a new block when the last block is half full.
+        // Count the bytes twice, because the socket begins a new buffer block when the last block is half full.
         Count(2 * bytes);
     }
 
-    /// <summary>Sets the counted memory of the bytes that are received and not handled yet.</summary>
+    /// <summary>Updates how much memory is counted for the bytes that are received but not handled yet.</summary>
     private void Count(long bytes)
     {
         _memory.Add(bytes - _countedBytes);

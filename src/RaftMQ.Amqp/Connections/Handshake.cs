@@ -14,7 +14,9 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
 {
     private const int LowestFrameBytes = 4_096;
 
-    /// <summary>The largest frame before the connection is open, as in RabbitMQ. A login with a JWT needs that much.</summary>
+    /// <summary>
+    /// The maximum size of a frame before the connection is open, as in RabbitMQ. A login with a JWT needs this size.
+    /// </summary>
     private const int FirstFrameBytes = 8_192;
 
     /// <summary>The server's capabilities. Clients look for these names.</summary>
@@ -33,10 +35,10 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     /// <summary>The negotiated heartbeat interval; 0 for no heartbeats.</summary>
     public int HeartbeatSeconds { get; private set; }
 
-    /// <summary>What the client says about itself.</summary>
+    /// <summary>The properties that the client has sent in <c>connection.start-ok</c>.</summary>
     public FieldTable ClientProperties { get; private set; }
 
-    /// <summary>Ends when the client may get <c>connection.open-ok</c>.</summary>
+    /// <summary>Runs the handshake. When the task completes, the caller may send <c>connection.open-ok</c>.</summary>
     /// <exception cref="AmqpException">The client may not connect.</exception>
     public async Task RunAsync()
     {
@@ -59,7 +61,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
-        // Large frames count for a virtual host, so they are allowed only after connection.open.
+        // The memory of large frames is counted for a virtual host, so they are allowed only after connection.open.
         connection.Memory.Open(connection.Session.VirtualHost.Id);
         connection.MaxFrameBytes = maxFrameBytes;
     }
@@ -123,7 +125,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         return false;
     }
 
-    /// <returns>The largest frame in bytes.</returns>
+    /// <returns>The negotiated maximum size of a frame, in bytes.</returns>
     private int Tune(ReadOnlyMemory<byte> arguments)
     {
         var reader = new ArgumentReader(arguments);

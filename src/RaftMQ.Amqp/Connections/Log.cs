@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>What the AMQP port writes to the log of the node.</summary>
+/// <summary>The log messages of the AMQP port.</summary>
 internal static partial class Log
 {
     [LoggerMessage(LogLevel.Error, "An AMQP connection was closed because of an internal error")]

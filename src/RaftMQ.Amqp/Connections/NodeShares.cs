@@ -4,7 +4,7 @@ using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Amqp.Connections;
 
-/// <summary>What all connections of a node share.</summary>
+/// <summary>The limits and budgets that all connections of a node share.</summary>
 internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 {
     public MessageBroker Broker => broker;
@@ -17,12 +17,14 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     public PublishBudget Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes, options.MaxMemoryBytes / 4);
 
-    /// <summary>A rate limit, because some clients open a connection for each message.</summary>
+    /// <summary>
+    /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
+    /// </summary>
     public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), TimeProvider.System);
 
     /// <summary>
-    /// Clients that have not logged in must not fill the places that are kept for other virtual hosts. They get only half of the
-    /// free places, because an evicted handshake needs a moment to leave.
+    /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
+    /// hosts. They get only half of the free slots, because an evicted connection needs a moment to close.
     /// </summary>
     public UnfinishedHandshakes Handshakes { get; } =
         new(() => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2));

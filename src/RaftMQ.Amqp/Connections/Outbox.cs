@@ -16,24 +16,28 @@ namespace RaftMQ.Amqp.Connections;
 /// </summary>
 internal sealed class Outbox(ClientMemory.Account memory)
 {
-    /// <summary>The most replies and messages that are prepared together.</summary>
+    /// <summary>The maximum number of replies and messages that the loop takes from the queue at once.</summary>
     private const int MaxAtOnce = 256;
 
-    /// <summary>The most bytes that are prepared together.</summary>
+    /// <summary>The maximum number of bytes that the loop takes from the queue at once.</summary>
     private const long MaxBytesAtOnce = 1024 * 1024;
 
-    /// <summary>The most bytes that wait for a slow client: once for replies, and once for payloads.</summary>
+    /// <summary>The maximum number of bytes that wait for a slow client. Replies and payloads each have this limit.</summary>
     private const long MaxWaitingBytes = 4 * MaxBytesAtOnce;
 
     private const long ScarceReplyBytes = 16 * 1024;
 
-    /// <summary>A <see cref="Reply"/>, the header of its array, and its place in the queue.</summary>
+    /// <summary>
+    /// The memory overhead of a <see cref="Reply"/>: the object, the header of its array, and its slot in the queue.
+    /// </summary>
     private const int ReplyObjectBytes = 96;
 
     /// <summary>How long a slow client keeps payloads while memory is scarce.</summary>
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Never used across an await, so the connections of a thread share the writer.</summary>
+    /// <summary>
+    /// The writer that all connections of a thread share. This is safe, because it is never used across an await.
+    /// </summary>
     [ThreadStatic]
     private static FrameWriter? _frames;
 
@@ -51,7 +55,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     private readonly List<object?> _taken = [];
     private int _next;
 
-    /// <summary>How much of the next reply or body is written; null before its first frame.</summary>
+    /// <summary>The number of bytes of the current reply or body that are written; null before its first frame.</summary>
     private int? _offset;
     private int _unflushedBytes;
     private (long Replies, long Messages, long Payloads) _sentBytes;
@@ -78,7 +82,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         Send(new Reply(frames, arrayBytes + ((complete is null ? 1 : 3) * ReplyObjectBytes), complete));
     }
 
-    /// <summary>Counts memory until everything that waits now is sent.</summary>
+    /// <summary>Counts the given memory for this connection until all items that are in the outbox now are sent.</summary>
     public void CountUntilSent(long bytes) => Send(new Reply(default, bytes + ReplyObjectBytes, null));
 
     /// <summary>Queues a delivery.</summary>
@@ -104,7 +108,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Queues a delivery again that the shared prefetch has held back.</summary>
+    /// <summary>Queues a delivery again, after the shared prefetch has held it back.</summary>
     public void SendAgain(ConsumerMessage message)
     {
         lock (_gate)
@@ -113,7 +117,9 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Backpressure: ends when few replies wait. Waiting deliveries do not count.</summary>
+    /// <summary>
+    /// Backpressure: the task completes when the waiting replies are within their limit. Deliveries do not count.
+    /// </summary>
     public Task WhenSpaceAsync()
     {
         lock (_gate)
@@ -123,7 +129,9 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <summary>Accepts nothing more, but still sends the waiting replies. All channels must have ended.</summary>
+    /// <summary>
+    /// Closes the outbox for new items. The waiting replies are still sent. The caller must have ended all channels.
+    /// </summary>
     public void Complete()
     {
         lock (_gate)
@@ -167,7 +175,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
         finally
         {
-            // The client has disconnected, so stop all waiting for it.
+            // Nothing more can be sent, so wake the tasks that wait for space in the outbox.
             lock (_gate)
             {
                 (IsBroken, HasEnded) = (true, true);
@@ -203,7 +211,10 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
     }
 
-    /// <returns>A task that ends when items are taken or wait; null after <see cref="Complete"/>.</returns>
+    /// <returns>
+    /// A completed task if items were taken from the queue. If the queue is empty: a task that completes when an item is added,
+    /// or null after <see cref="Complete"/>.
+    /// </returns>
     private Task? TakeAsync()
     {
         lock (_gate)
@@ -239,7 +250,8 @@ internal sealed class Outbox(ClientMemory.Account memory)
         _hasLease = true;
         if (missing.Count > 0 && !memory.TryLease(missing.Sum(message => message.BytesToLoad)))
         {
-            // Small messages do not wait behind the large ones of other connections.
+            // Memory is scarce. Load small messages without a lease, so that they do not wait behind the large messages of other
+            // connections.
             long bytes = 0;
             missing = [.. missing.TakeWhile((message, at) => (bytes += message.BytesToLoad) <= BodyBudget.SmallBytes || at == 0)];
             if (missing[0].BytesToLoad > BodyBudget.SmallBytes)
@@ -300,7 +312,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
     {
         if (_offset is not null && !message.HasPayload && !IsBroken)
         {
-            // AMQP cannot cancel a message that has begun.
+            // AMQP cannot cancel a message that is partly sent, so the connection must be aborted.
             IsBroken = true;
             abort("a message left its queue while the client did not read the rest of it");
         }
@@ -320,7 +332,10 @@ internal sealed class Outbox(ClientMemory.Account memory)
         return true;
     }
 
-    /// <summary>Ends when the socket accepts more bytes. Drops the payloads meanwhile if other clients need the memory.</summary>
+    /// <summary>
+    /// Flushes, and waits until the socket accepts more bytes. While waiting, drops the payloads if other clients need the
+    /// memory.
+    /// </summary>
     private async ValueTask FlushAsync(PipeWriter output)
     {
         int bytes = _unflushedBytes;
@@ -391,7 +406,8 @@ internal sealed class Outbox(ClientMemory.Account memory)
 
     private void OnAllWritten()
     {
-        // An eviction discards the send buffer. These messages return with the end of the session.
+        // An eviction discards the send buffer, so the messages do not count as written then. The end of the session returns them
+        // to their queues.
         if (!IsBroken || !memory.IsEvicted)
         {
             _taken.ForEach(static item => (item as ConsumerMessage)?.OnWritten());

@@ -34,7 +34,9 @@ internal static class Refusals
         _ => throw new ArgumentOutOfRangeException(nameof(end)),
     };
 
-    /// <summary>Closes the connection for a message that is not stored, or may not be, if a nack cannot say so.</summary>
+    /// <summary>
+    /// The error that closes the connection when a message is not stored, or may not be stored, and a nack cannot report that.
+    /// </summary>
     public static AmqpException OfLostMessage(Problem problem) => problem.Refusal switch
     {
         Refusal.None => OfOutcome(problem),
@@ -46,7 +48,7 @@ internal static class Refusals
     public static bool IsNoLeader(Problem problem) =>
         problem.Reason == Reason.NoLeader || problem.Reason == Reason.NotReady || problem.Reason == Reason.NotAMember;
 
-    /// <summary>The request did not reach the queues, or its outcome is unknown.</summary>
+    /// <summary>The error for a request that did not reach the queues, or whose outcome is unknown.</summary>
     private static AmqpException OfOutcome(Problem problem) => new(
         ReplyCode.ConnectionForced,
         problem.Reason switch

@@ -30,7 +30,7 @@ internal sealed class Sasl(ConnectionContext client)
 
     private Credentials Of((string User, string Password) sent) => _nothing with { User = sent.User, Secret = sent.Password };
 
-    /// <summary>The response has an unused identity, the user and the password (RFC 4616).</summary>
+    /// <summary>Parses a PLAIN response: an authorization identity (ignored), the user and the password (RFC 4616).</summary>
     private static (string User, string Password) ReadPlain(ReadOnlyMemory<byte> response) =>
         Encoding.UTF8.GetString(response.Span).Split('\0') is [_, var user, var password] ? (user, password) : ("", "");
 

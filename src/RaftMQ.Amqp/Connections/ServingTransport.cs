@@ -16,7 +16,10 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The connections of a closed port still use the port's buffers. They end within seconds.</summary>
+    /// <summary>
+    /// How long a closed listener is kept before it is disposed. Its connections still use its buffers, but they end within
+    /// seconds.
+    /// </summary>
     private static readonly TimeSpan BuffersInUse = TimeSpan.FromMinutes(1);
 
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
@@ -33,7 +36,9 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
         return period;
     }
 
-    /// <summary>Another process may have taken the port meanwhile.</summary>
+    /// <summary>
+    /// Opens the port again. Retries until that succeeds, because another process may have taken the port meanwhile.
+    /// </summary>
     private async Task<IConnectionListener> BindAgainAsync(EndPoint endPoint, CancellationToken unbound)
     {
         for (bool isLogged = false; ; isLogged = true)
@@ -62,7 +67,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
         /// <summary>The port that was opened last.</summary>
         private volatile IConnectionListener _port;
 
-        /// <summary>Incomplete while the port is closed.</summary>
+        /// <summary>Completes when the port is open. The task is incomplete while the port is closed.</summary>
         private volatile Task _open = Task.CompletedTask;
 
         public Listener(IConnectionListener port, ServingTransport owner)

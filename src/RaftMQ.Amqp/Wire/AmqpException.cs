@@ -2,7 +2,7 @@ using System.Text;
 
 namespace RaftMQ.Amqp.Wire;
 
-/// <summary>Closes the channel, or the connection if the code says so.</summary>
+/// <summary>An AMQP error. Depending on the reply code, the error closes the channel or the whole connection.</summary>
 /// <param name="message">What is wrong, and what is allowed.</param>
 internal sealed class AmqpException(ReplyCode code, string message) : Exception(message)
 {

@@ -25,10 +25,13 @@ internal ref struct ArgumentReader(ReadOnlyMemory<byte> payload)
 
     public ulong LongLong() => BinaryPrimitives.ReadUInt64BigEndian(Take(sizeof(ulong)).Span);
 
-    /// <summary>At most 255 bytes.</summary>
+    /// <summary>Reads at most 255 bytes, with a length prefix of 1 byte.</summary>
     public ReadOnlyMemory<byte> ShortBytes() => Take(Octet());
 
-    /// <summary>A name in a declaration, a binding or a deletion. Line breaks are removed, as in RabbitMQ.</summary>
+    /// <summary>
+    /// Reads the name of a queue or an exchange in a declaration, a binding or a deletion. Line breaks are removed, as in
+    /// RabbitMQ.
+    /// </summary>
     public byte[] Name() => [.. ShortBytes().ToArray().Where(letter => letter is not ((byte)'\r' or (byte)'\n'))];
 
     public string ShortText() => Encoding.UTF8.GetString(ShortBytes().Span);

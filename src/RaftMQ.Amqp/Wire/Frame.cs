@@ -19,7 +19,7 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
 
     /// <summary>Reads the next frame, if it is complete.</summary>
     /// <param name="buffer">The received bytes. The frame is removed from them.</param>
-    /// <param name="maxBytes">The negotiated largest frame.</param>
+    /// <param name="maxBytes">The negotiated maximum size of a frame.</param>
     /// <exception cref="AmqpException">The bytes are not a valid frame.</exception>
     public static bool TryRead(ref ReadOnlySequence<byte> buffer, int maxBytes, out Frame frame)
     {
@@ -33,7 +33,8 @@ internal readonly record struct Frame(FrameType Type, ushort Channel, ReadOnlyMe
         buffer.Slice(0, HeaderBytes).CopyTo(header);
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[LengthAt..]);
 
-        // Some clients, such as AMQPStorm, forget the overhead. RabbitMQ tolerates that.
+        // Only the payload is compared with the limit. Some clients, such as AMQPStorm, forget to count the frame's overhead, and
+        // RabbitMQ tolerates that.
         if (length > maxBytes)
         {
             throw new AmqpException(

@@ -24,7 +24,7 @@ internal sealed class FrameWriter
         _bytes = _bytes.Length > LargestKeptBytes ? new byte[InitialBytes] : _bytes;
     }
 
-    /// <summary>A frame with one method, in an array of exactly its size.</summary>
+    /// <summary>Returns a frame with one method, in an array of exactly the frame's size.</summary>
     /// <param name="channel">The channel; 0 for the connection itself.</param>
     /// <param name="arguments">Writes the arguments of the method.</param>
     public static ReadOnlyMemory<byte> Method(ushort channel, AmqpMethod method, Action<FrameWriter>? arguments = null)
@@ -42,19 +42,19 @@ internal sealed class FrameWriter
         Long((uint)method);
     }
 
-    /// <summary>The content frames of a message: the header, and the body in as many frames as needed.</summary>
+    /// <summary>Writes the content frames of a message: the header, and the body in as many frames as needed.</summary>
     /// <param name="properties">The properties in AMQP's encoding; empty for none.</param>
-    /// <param name="maxFrameBytes">The negotiated largest frame.</param>
+    /// <param name="maxFrameBytes">The negotiated maximum size of a frame.</param>
     public void Content(ushort channel, ReadOnlySpan<byte> properties, ReadOnlySpan<byte> body, int maxFrameBytes)
     {
-        // A large body gets an array of its size, not of the next power of two.
+        // Grow the buffer once, so that a large body gets an array of its size, not of the next power of two.
         int frames = 3 + (body.Length / (maxFrameBytes - Frame.OverheadBytes));
         Grow(properties.Length + body.Length + ((frames + 1) * Frame.OverheadBytes));
         ContentHeader(channel, properties, body.Length);
         Body(channel, body, 0, body.Length, maxFrameBytes);
     }
 
-    /// <summary>The content header of a message. Empty properties stand for none.</summary>
+    /// <summary>Writes the content header of a message. An empty span means that the message has no properties.</summary>
     public void ContentHeader(ushort channel, ReadOnlySpan<byte> properties, int bodyBytes)
     {
         BeginFrame(FrameType.Header, channel);
@@ -118,14 +118,14 @@ internal sealed class FrameWriter
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
-    /// <summary>At most 255 bytes, with a length prefix of 1 byte.</summary>
+    /// <summary>Writes at most 255 bytes, with a length prefix of 1 byte.</summary>
     public void ShortBytes(ReadOnlySpan<byte> value)
     {
         Octet((byte)value.Length);
         Bytes(value);
     }
 
-    /// <summary>A text, truncated to 255 bytes.</summary>
+    /// <summary>Writes a text, truncated to 255 bytes.</summary>
     public void ShortText(string value) => ShortBytes(Encode(value).Span);
 
     /// <summary>Encodes a text for <see cref="ShortBytes"/>, truncated to 255 bytes.</summary>
@@ -135,7 +135,7 @@ internal sealed class FrameWriter
         return bytes.AsMemory(0, Math.Min(bytes.Length, byte.MaxValue));
     }
 
-    /// <summary>Bytes with a length prefix of 4 bytes.</summary>
+    /// <summary>Writes bytes with a length prefix of 4 bytes.</summary>
     public void LongBytes(ReadOnlySpan<byte> value)
     {
         Long((uint)value.Length);

@@ -16,7 +16,7 @@ internal static class PropertyBytes
     private const int First = 1 << 15;
     private const int DeliveryMode = 1 << 12;
 
-    /// <summary>The properties of a message that returns to its publisher.</summary>
+    /// <summary>Removes the <c>BCC</c> header from the properties of a message that returns to its publisher.</summary>
     public static ReadOnlyMemory<byte> WithoutBcc(ReadOnlyMemory<byte> properties) =>
         properties.Span.IndexOf(RoutingHeaders.Bcc) >= 0 && MessageProperties.TryRead(properties, out MessageProperties read)
         && read.Headers is { } headers
@@ -37,7 +37,7 @@ internal static class PropertyBytes
 
     /// <param name="properties">Valid properties; empty for none.</param>
     /// <param name="flag"><see cref="Headers"/>, <see cref="ReplyTo"/> or <see cref="Expiration"/>.</param>
-    /// <param name="value">The new value without its length; empty to remove a text.</param>
+    /// <param name="value">The new value without its length prefix. An empty value removes a text property.</param>
     public static ReadOnlyMemory<byte> With(ReadOnlyMemory<byte> properties, int flag, ReadOnlySpan<byte> value)
     {
         var reader = new ArgumentReader(properties);
