@@ -7,26 +7,28 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica;
 
-/// <summary>What a replica needs from its owner. No method may block, or call the replica.</summary>
+/// <summary>
+/// The outputs of a replica, which its owner implements. The methods must not block, and must not call the replica.
+/// </summary>
 public interface IReplicaPorts
 {
-    /// <summary>Sends a message if there is a connection to the receiver, and room in it.</summary>
+    /// <summary>Sends a message if there is a connection to the receiver, and its send buffer has space.</summary>
     /// <returns>False if the message was certainly not sent.</returns>
     bool Send(PeerMessage message);
 
-    /// <summary>Gives the disk some work. The reply is an input.</summary>
+    /// <summary>Gives work to the disk. The reply comes back as an input of the replica.</summary>
     void AskDisk(DiskWork work);
 
-    /// <summary>A request has ended, and has its result.</summary>
+    /// <summary>Called when a request has ended and has its result.</summary>
     void Complete(PendingRequest request);
 
-    /// <summary>A client of this node, if it is still there, gets a reply.</summary>
-    /// <param name="reply">The reply. It is valid during the call.</param>
+    /// <summary>Passes a direct reply to a client of this node, if the client is still connected.</summary>
+    /// <param name="reply">The reply. It is valid only during the call.</param>
     void Reply(in DirectReply reply);
 
     /// <summary>
-    /// This node has created or joined a cluster. Its messages and handshakes must name the cluster from now on, because peers
-    /// drop messages of an uninitialised node.
+    /// Called when this node has created or joined a cluster. From now on its messages and handshakes must name the cluster,
+    /// because peers drop messages of an uninitialised node.
     /// </summary>
     void Identify(ServerIdentity identity);
 

@@ -4,8 +4,9 @@ namespace RaftMQ.Replica;
 
 /// <summary>
 /// The clock for the timestamps of log entries. It starts at the time of the last entry and advances with the monotonic clock. It
-/// runs up to twice as fast while it is behind the wall clock, and half as fast while it is ahead. So a jump of the wall clock
-/// neither expires everything nor stops time. It stops at the latest time that the queues can store.
+/// runs up to twice as fast while it is behind the wall clock, and half as fast while it is ahead. So a forward jump of the wall
+/// clock does not expire everything at once, and a backward jump does not stop log time. The clock stops at the latest time that
+/// the queues can store.
 /// </summary>
 public sealed class LogClock
 {
@@ -15,7 +16,7 @@ public sealed class LogClock
     /// <summary>The timestamp for a new entry.</summary>
     public LogTime Now { get; private set; }
 
-    /// <summary>Both clocks have moved on.</summary>
+    /// <summary>Advances log time, given new readings of the monotonic clock and the wall clock.</summary>
     public void Advance(long monotonicMs, long wallMs)
     {
         if (!_started)
@@ -32,7 +33,7 @@ public sealed class LogClock
         Now = new LogTime(Math.Min(Now.Milliseconds + step, Queues.Message.MaxTimeMs));
     }
 
-    /// <summary>The log contains an entry with this timestamp. The clock never shows an earlier time.</summary>
+    /// <summary>Moves the clock forward to the timestamp of a log entry, so that the clock never shows an earlier time.</summary>
     public void Observe(LogTime entry)
     {
         if (entry.Milliseconds > Now.Milliseconds)
@@ -44,6 +45,6 @@ public sealed class LogClock
         }
     }
 
-    /// <summary>There is no log yet: time begins with the wall clock.</summary>
+    /// <summary>Sets the clock to the wall clock. Called when a new cluster is created, so there is no log yet.</summary>
     public void BeginAt(long wallMs) => Now = new LogTime(Math.Max(0, wallMs));
 }

@@ -8,10 +8,12 @@ namespace RaftMQ.Replica;
 /// <summary>
 /// Proposes an entry when something is due in the queues: the end of a lease, a delay or a time to live. Only these entries make
 /// anything expire, so expiry happens at the same point of the log on every node. The timer proposes at most one entry for each
-/// tick, and has one in flight at a time. So a million messages that are due together do not delay other requests. After an entry
-/// with many dead letters the timer pauses.
+/// tick, and has only one entry in flight. So a million messages that are due together do not delay other requests. After an
+/// entry with many dead letters the timer pauses.
 /// </summary>
-/// <param name="headers">Proposes the headers of dead letters, in turns with the entries for the time.</param>
+/// <param name="headers">
+/// Supplies entries with the headers of dead letters. They alternate with the entries that advance the time.
+/// </param>
 internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource headers)
 {
     private static readonly byte[] Entry = BatchWriter.Alone(default(AdvanceTime));

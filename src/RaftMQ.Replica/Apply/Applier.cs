@@ -10,7 +10,8 @@ namespace RaftMQ.Replica.Apply;
 
 /// <summary>
 /// Brings the state machine up to date, with committed entries or with a snapshot, and passes the results to the requests.
-/// Entries that have left memory are read from disk, the next ones while the previous ones are applied.
+/// Entries that are no longer in memory are read from disk. The disk reads the next entries while the previous entries are
+/// applied.
 /// </summary>
 internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshots, ClientRequests requests)
 {
@@ -22,7 +23,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     /// <summary>The last entry of the newest snapshot that was installed.</summary>
     private LogIndex _installed;
 
-    /// <summary>The steps of <see cref="Work"/> that the last entry took; at least those of one request.</summary>
+    /// <summary>The cost of the last applied entry, in steps of <see cref="Work"/>. At least the cost of one request.</summary>
     private long _work;
 
     /// <summary>Whether committed entries can be applied without waiting for the disk.</summary>
@@ -34,7 +35,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     {
         if (context.Core.IsInstallingSnapshot)
         {
-            // The snapshot replaces the log. A message that is received now would lose its payload.
+            // The snapshot is about to replace the log. A message that a client received now would lose its payload.
             return false;
         }
 
@@ -61,7 +62,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         return HasWork;
     }
 
-    /// <summary>A snapshot from the leader has replaced the log and the state (§7).</summary>
+    /// <summary>Called when a snapshot from the leader has replaced the log and the state (§7).</summary>
     public void OnSnapshotInstalled(RestoredState state)
     {
         context.Core.OnSnapshotInstalled(state.Metadata.Last, state.Metadata.Time, state.Metadata.Configurations);
@@ -84,7 +85,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     /// <summary>Applies the next committed entry.</summary>
     /// <param name="stored">The entry as it is in the log, even if its time is wrong.</param>
     /// <param name="hasResults">Whether the entry had requests, and so has results.</param>
-    /// <returns>False if there is none, or if it must be read from disk first.</returns>
+    /// <returns>False if no committed entry is left, or if the next entry must be read from disk first.</returns>
     public bool TryApplyNext(out LogEntry stored, out bool hasResults)
     {
         hasResults = false;
@@ -107,7 +108,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         return true;
     }
 
-    /// <summary>Entries were read from disk.</summary>
+    /// <summary>Called when the disk has read the entries that are to be applied next.</summary>
     public void OnLoaded(ApplyEntriesLoadedInput loaded)
     {
         Invariant.Require(_isLoading, "what is loaded was asked for");
@@ -124,7 +125,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         (_loaded, _loadedNext) = isNext ? (_loaded, loaded.Entries) : (loaded.Entries, default);
     }
 
-    /// <summary>A snapshot replaced the state. Drops entries read for the old state.</summary>
+    /// <summary>Drops the entries that were read for the old state. Called when a snapshot has replaced the state.</summary>
     /// <param name="last">The last entry of the snapshot.</param>
     public void DropLoadedUpTo(LogIndex last)
     {
@@ -181,8 +182,9 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     }
 
     /// <summary>
-    /// The time with which an entry is applied. Raft drops an entry whose time falls, unless the entry before it is not in
-    /// memory. Every node then corrects the time in the same way.
+    /// Returns the timestamp with which an entry is applied: never earlier than the time of the state. Raft normally rejects an
+    /// entry that has an earlier time than the previous entry, but cannot check this if the previous entry is not in memory. In
+    /// that case every node corrects the time here, in the same way.
     /// </summary>
     public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
 

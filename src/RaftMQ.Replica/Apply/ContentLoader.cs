@@ -12,13 +12,13 @@ namespace RaftMQ.Replica.Apply;
 /// </summary>
 internal sealed class ContentLoader(ReplicaContext context)
 {
-    /// <summary>The most messages in one read. Each may need a disk access of its own.</summary>
+    /// <summary>The maximum number of messages in one read. Each message may need a separate disk access.</summary>
     private const int MaxMessagesPerLoad = 1_024;
 
     private readonly Queue<PartialRead> _waiting = new();
     private readonly List<PartialRead> _loading = [];
 
-    /// <summary>The messages that the disk reads, in the order of the log.</summary>
+    /// <summary>The messages that the disk is reading now, in log order.</summary>
     private (PartialRead Partial, int Place)[] _asked = [];
 
     /// <summary>Whether a request waits for the disk.</summary>
@@ -53,8 +53,9 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// Whether messages must still be read that were in their queues at an index or before. A new snapshot would release their
-    /// log entries. Reads that the disk has been given are done before it writes a snapshot.
+    /// Whether a request still waits for a payload that it found in the state at the given index or earlier. A new snapshot would
+    /// release the log entry with that payload. Reads that the disk already has do not count, because the disk completes them
+    /// before it writes a snapshot.
     /// </summary>
     public bool IsWaitingUpTo(LogIndex index) => _waiting.Any(waiting => waiting.Request.AppliedIndex <= index);
 
@@ -92,7 +93,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         }
     }
 
-    /// <summary>The disk has read messages, in the order in which it was asked for them.</summary>
+    /// <summary>Called when the disk has read the payloads. They come in the order in which they were requested.</summary>
     /// <returns>The requests that still wait, each with its messages.</returns>
     public IReadOnlyList<(IContentRequest Request, ReceivedMessage[] Messages)> OnLoaded(
         IReadOnlyList<ReadOnlyMemory<byte>> contents)
@@ -115,8 +116,8 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// The payload of a small message is copied. Otherwise a slow client would keep the whole entry in memory, with the messages
-    /// of others.
+    /// Extracts the payload of a message from its log entry. A small payload is copied. Otherwise a slow client would keep the
+    /// whole entry in memory, including the messages of other clients.
     /// </summary>
     private static MessageContent ContentOf(ReadOnlyMemory<byte> payload, Message message)
     {
@@ -128,7 +129,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         asked.Partial.Request.Received[asked.Place].Message;
 
     /// <summary>A request of which some messages are not in memory.</summary>
-    /// <param name="Messages">Its messages, as far as they are known.</param>
+    /// <param name="Messages">The messages of the request. The elements that must be read from disk are not set yet.</param>
     /// <param name="Missing">The positions of the messages that must be read from disk.</param>
     private sealed record PartialRead(IContentRequest Request, ReceivedMessage[] Messages, List<int> Missing);
 }

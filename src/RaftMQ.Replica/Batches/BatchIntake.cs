@@ -8,9 +8,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The leader's side: appends the batches of all nodes to the log, each once and in the order of its run. It never refuses a
-/// batch, because the later batches could not follow. A batch waits here while the log is full. A dropped batch is sent again by
-/// its node.
+/// Appends the batches of all nodes to the log while this node leads: each batch once, and in the order of its run. The leader
+/// never refuses a batch, because that would block the later batches of the run. A batch waits here while the log is full. If a
+/// batch is dropped, its node sends it again.
 /// </summary>
 /// <param name="capacity">Whether the disk has any space left.</param>
 internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
@@ -20,8 +20,8 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private readonly Dictionary<ServerId, long> _waitingBytes = [];
     private Term _term;
 
-    /// <summary>Another node has sent an entry for the log.</summary>
-    /// <returns>Why the entry was dropped, if no correct node sends such an entry.</returns>
+    /// <summary>Checks an entry that another node has sent for the log, and queues the entry.</summary>
+    /// <returns>The reason if the entry is invalid and was dropped; otherwise null.</returns>
     public string? Receive(ServerId from, ReadOnlyMemory<byte> entry)
     {
         if (context.Core.Role != Role.Leader)
@@ -51,7 +51,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     /// <summary>Adds an entry that needs no check, because this node has made it.</summary>
     public void Add(ServerId from, ReadOnlyMemory<byte> entry)
     {
-        // One batch is always accepted, however large it is. A node sends more than the limit only if it repeats itself.
+        // One batch is always accepted, however large it is. A node exceeds the limit only when it retransmits batches.
         long bytes = _waitingBytes.GetValueOrDefault(from);
         if (bytes == 0 || bytes + entry.Length <= BatchWindow<PendingOperation>.MaxSentBytes)
         {

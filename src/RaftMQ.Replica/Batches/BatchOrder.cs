@@ -4,16 +4,16 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Decides which batches a leader appends: only the next one of each run. So the log has no batch twice and no gap, however often
-/// nodes send their batches.
+/// Decides which batches a leader appends: only the next batch of each run. So the log has no duplicate and no gap, however often
+/// nodes retransmit their batches.
 /// </summary>
 internal sealed class BatchOrder
 {
     private readonly Dictionary<uint, ulong> _appended = [];
 
     /// <summary>
-    /// This node leads a new term. It may only append batches when it has applied the first entry of this term: then the state
-    /// contains all batches that earlier leaders have committed.
+    /// Called when this node leads a new term. The leader may append batches only after it has applied the first entry of this
+    /// term. Then the state contains all batches that earlier leaders have committed.
     /// </summary>
     public void BeginTerm() => _appended.Clear();
 
@@ -24,14 +24,18 @@ internal sealed class BatchOrder
         run is { HasEnded: false } live && number == LastOf(live) + 1;
 
     /// <summary>
-    /// Whether a batch is further ahead than a node may send. Then its node has applied a cut that this node has not.
+    /// Whether the sequence number of a batch is beyond the window that a node may have in flight. This means that the state
+    /// machine has cut an earlier batch, and that the sender has applied this cut while this node has not.
     /// </summary>
     public static bool FollowsCut(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number > live.LastBatch + Batch.MaxInFlight;
 
-    /// <summary>The next batch of a run was appended to the log.</summary>
+    /// <summary>Records that the next batch of a run was appended to the log.</summary>
     public void OnAppended(uint run, ulong number) => _appended[run] = number;
 
-    /// <summary>A cut advances the sequence number in the state past all batches that were in flight.</summary>
+    /// <summary>
+    /// The last sequence number that a run has used. The number in the state can be higher than the last appended number: when
+    /// the state machine cuts a batch, it skips the numbers of all batches that were in flight.
+    /// </summary>
     private ulong LastOf(RunInfo run) => Math.Max(_appended.GetValueOrDefault(run.Id), run.LastBatch);
 }

@@ -51,7 +51,10 @@ internal sealed class BatchSender
     public bool CanSend =>
         _context is { IsExcluded: false, IsLagging: false, Core.Leader: not null } && _context.Core.DurableIndex > LogIndex.Zero;
 
-    /// <summary>Whether the cluster has lately applied a batch of this node, so that the later batches only need time.</summary>
+    /// <summary>
+    /// Whether this node can send, and one of its batches was applied recently. If so, the later batches will probably be
+    /// applied, too.
+    /// </summary>
     public bool MakesProgress => CanSend && _appliedMs >= _context.NowMs - _context.Options.LeaderWaitMilliseconds;
 
     /// <summary>Adds a request to the next batch.</summary>
@@ -62,7 +65,7 @@ internal sealed class BatchSender
         _mayHaveMoreToSend = true;
     }
 
-    /// <summary>Whether a request waits for its turn in a virtual host that is slowed down, and not for a fault.</summary>
+    /// <summary>Whether a request waits because its virtual host is rate limited, and not because of a failure.</summary>
     public bool IsSlowedDown(PendingOperation operation) =>
         _window.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
 
@@ -92,7 +95,7 @@ internal sealed class BatchSender
         _window.Send(_context.NowMs);
     }
 
-    /// <summary>Sends everything again if nothing was applied for a while.</summary>
+    /// <summary>Retransmits the batches in flight if no batch was applied for a while.</summary>
     public void OnTick()
     {
         if (_context.NowMs >= _nextCleaningMs)
@@ -108,7 +111,7 @@ internal sealed class BatchSender
         }
     }
 
-    /// <summary>There is a new link to a server. Messages on the previous one may have been lost.</summary>
+    /// <summary>Called when a new link to a server is up. Messages on the previous link may have been lost.</summary>
     public void OnLinkUp(ServerId server)
     {
         if (server == _context.Core.Leader && CanSend)
@@ -118,7 +121,7 @@ internal sealed class BatchSender
         }
     }
 
-    /// <summary>An entry was applied.</summary>
+    /// <summary>Called for each applied entry that has requests.</summary>
     /// <returns>The requests of this process in the entry, in the order of their results.</returns>
     public IReadOnlyList<BatchPart<PendingOperation>> OnApplied(in LogEntry entry, EngineResults results)
     {
@@ -146,7 +149,7 @@ internal sealed class BatchSender
         return [];
     }
 
-    /// <summary>A snapshot replaced the state.</summary>
+    /// <summary>Called when a snapshot has replaced the state.</summary>
     /// <returns>The requests that the snapshot contains, or may contain. Their results are lost.</returns>
     public IReadOnlyList<PendingOperation> OnSnapshotInstalled()
     {
@@ -159,7 +162,8 @@ internal sealed class BatchSender
     private RunInfo? OwnRun => _context.Machine.LastRunOf(_context.Identity.Server.Node.Value);
 
     /// <summary>
-    /// Whether the run of the previous process has not ended. After a quick restart, no other node may notice the restart.
+    /// Whether the run of this node's previous process is still open. After a quick restart, it is possible that no other node
+    /// has noticed the restart, so this process must replace that run itself.
     /// </summary>
     private bool HasFormerRun => _context.IsCaughtUp && OwnRun is { HasEnded: false };
 

@@ -12,20 +12,25 @@ namespace RaftMQ.Replica.Batches;
 /// harm.
 /// </summary>
 /// <param name="send">Sends a log entry to the leader. The entry may be lost.</param>
-/// <param name="maxBatchBytes">The most bytes of a batch of several requests.</param>
+/// <param name="maxBatchBytes">The maximum size in bytes of a batch that has several requests.</param>
 internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, int maxBatchBytes)
     where TRequest : class, IBatchedRequest
 {
-    /// <summary>The most batches that are sent and not applied yet.</summary>
+    /// <summary>The maximum number of batches that are sent and not applied yet.</summary>
     public const int MaxSent = Batch.MaxInFlight;
 
-    /// <summary>The most bytes that are sent and not applied yet: 8 MiB. One larger batch is sent alone.</summary>
+    /// <summary>
+    /// The maximum total size of the batches that are sent and not applied yet: 8 MiB. A larger batch is sent alone.
+    /// </summary>
     public const int MaxSentBytes = 8 * 1024 * 1024;
 
-    /// <summary>The most messages that a batch of several requests delivers or settles, so that the batch is not cut.</summary>
+    /// <summary>
+    /// The maximum number of messages that a batch of several requests delivers or settles. The limit keeps the state machine
+    /// from cutting the batch.
+    /// </summary>
     public const int MaxBatchMessages = 16_384;
 
-    /// <summary>The longest time between two attempts, as a multiple of the first one.</summary>
+    /// <summary>The maximum time between two retransmissions, as a multiple of the initial retry timeout.</summary>
     private const int MaxRetryFactor = 16;
 
     private readonly Queue<SentBatch<TRequest>> _sent = new();
@@ -34,7 +39,9 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     private ulong _lastNumber;
     private long _sentBytes;
 
-    /// <summary>When a batch was applied last, or everything was sent, in monotonic milliseconds.</summary>
+    /// <summary>
+    /// When the retry timeout was last restarted, because batches were applied or sent. In monotonic milliseconds.
+    /// </summary>
     private long _progressMs;
     private int _retryFactor = 1;
 
@@ -44,10 +51,12 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     /// <summary>The requests that are in no batch yet.</summary>
     public WaitingRequests<TRequest> Waiting { get; } = new();
 
-    /// <summary>The requests that were sent and are not applied yet. Nobody knows whether they will be.</summary>
+    /// <summary>The requests that were sent and are not applied yet. Their outcome is unknown.</summary>
     public IEnumerable<TRequest> Sent => _sent.SelectMany(batch => batch.Parts).Select(part => part.Request);
 
-    /// <summary>The cluster has opened a run for this process. Its batches begin with 1.</summary>
+    /// <summary>
+    /// Called when the cluster has opened a run for this process. The sequence numbers of its batches begin at 1.
+    /// </summary>
     public void Begin(uint run)
     {
         Invariant.Require(_sent.Count == 0, "a run begins without batches of another one");
@@ -55,8 +64,8 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     }
 
     /// <summary>
-    /// The cluster has ended the run, although this process is alive. What is not applied yet never will be. These requests wait
-    /// for the next run, before all others.
+    /// Called when the cluster has ended the run, although this process is alive. The batches in flight will never be applied.
+    /// Their requests wait for the next run, ahead of all other requests.
     /// </summary>
     public void End()
     {
@@ -80,7 +89,7 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
-    /// <summary>Sends everything again that is not applied yet, because there is a new leader or a new link.</summary>
+    /// <summary>Retransmits all batches that are not applied yet. Called when there is a new leader or a new link.</summary>
     public void SendAgain()
     {
         foreach (SentBatch<TRequest> batch in _sent)
@@ -89,8 +98,8 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         }
     }
 
-    /// <summary>Sends everything again if nothing was applied for a while.</summary>
-    /// <param name="retryMs">How long to wait for the first result. The time doubles with each attempt.</param>
+    /// <summary>Retransmits the batches in flight if no batch was applied for a while.</summary>
+    /// <param name="retryMs">The initial retry timeout. It doubles with each attempt.</param>
     public void OnTick(long nowMs, int retryMs)
     {
         if (_sent.Count > 0 && nowMs - _progressMs >= (long)_retryFactor * retryMs)
@@ -106,10 +115,11 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         _sent.TryPeek(out SentBatch<TRequest>? oldest) && payload.SequenceEqual(oldest.Payload.Span);
 
     /// <summary>
-    /// This node has applied one of its batches. What was not executed waits again: the rest of a list, and after a cut the rest
-    /// of this batch and all later batches.
+    /// Called when this node has applied one of its own batches. Requests that were not executed return to the waiting requests.
+    /// These are the rest of a request list and, if the state machine cut the batch, the rest of this batch and all later
+    /// batches.
     /// </summary>
-    /// <returns>What was executed, in the order of the results.</returns>
+    /// <returns>The executed requests, in the order of the results.</returns>
     public IReadOnlyList<BatchPart<TRequest>> OnApplied(EngineResults results, long nowMs)
     {
         Invariant.Require(_sent.TryDequeue(out SentBatch<TRequest>? batch), "only batches that were sent are applied");
@@ -133,7 +143,10 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         return batch.Parts;
     }
 
-    /// <summary>The state has used up the batch numbers up to this one, and no results will come for them.</summary>
+    /// <summary>
+    /// Removes the batches up to the given sequence number. The state has used up these numbers, so no results will come for the
+    /// batches.
+    /// </summary>
     /// <returns>The requests of these batches.</returns>
     public IReadOnlyList<TRequest> TakeUpTo(ulong number)
     {
@@ -150,7 +163,9 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
         return requests;
     }
 
-    /// <summary>Reduces the parts of a batch to what was executed, and records their work.</summary>
+    /// <summary>
+    /// Removes the requests that were not executed from the parts of a batch, and records the work of each part.
+    /// </summary>
     /// <returns>The requests that are not completely executed; null if there are none.</returns>
     private List<TRequest>? KeepExecuted(List<BatchPart<TRequest>> parts, EngineResults results)
     {

@@ -8,16 +8,22 @@ using RaftMQ.Replica.Capacity;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Reads the headers of dead letters that are routed by them, for the leader's next <see cref="RouteDeadLetters"/>. Applying
-/// never reads the disk, and the state would be many times larger with all headers (docs/decisions/0034).
+/// Reads the headers of dead letters that are routed by their headers. The leader puts the headers into its next
+/// <see cref="RouteDeadLetters"/> entry. This is necessary because applying an entry never reads the disk, and the state would be
+/// many times larger if it held all headers (docs/decisions/0034).
 /// </summary>
 internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoader contents, DiskCapacity capacity)
     : IContentRequest
 {
-    /// <summary>On a full disk, the entries leave most of the reserve to the consumers who can free space.</summary>
+    /// <summary>
+    /// The minimum time between two entries while the disk is full. The pause leaves most of the disk reserve to consumers, which
+    /// can free space.
+    /// </summary>
     private const int FullDiskPauseMs = 1_000;
 
-    /// <summary>The first queue in the last entry of each virtual host. Its next entry begins after that queue.</summary>
+    /// <summary>
+    /// For each virtual host: the first queue in its last entry. The next entry of the virtual host begins after this queue.
+    /// </summary>
     private readonly Dictionary<uint, uint> _lastQueues = [];
 
     private uint _lastHost;
@@ -31,7 +37,9 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
 
     public bool HasEnded => false;
 
-    /// <summary>The payload of the next entry; null if no letter waits, or the disk has not read them yet.</summary>
+    /// <summary>
+    /// Returns the payload of the next entry; null if no dead letter waits, or if the disk has not read the headers yet.
+    /// </summary>
     public byte[]? NextEntry()
     {
         bool mustPause = capacity.IsFull && context.NowMs - _lastEntryMs < FullDiskPauseMs;
@@ -50,10 +58,13 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
             letters, each => new DeadLetterHeaders(each.Delivery.Queue, each.Delivery.Position, each.Content.Properties))));
     }
 
-    /// <summary>The disk has read the letters of <see cref="Received"/>.</summary>
+    /// <summary>Called when the disk has read the dead letters in <see cref="Received"/>.</summary>
     public void OnLoaded(ReceivedMessage[] letters) => (_loaded, _isLoading) = (letters, false);
 
-    /// <summary>An entry has the letters of one virtual host, and the hosts take turns. So each has its own work.</summary>
+    /// <summary>
+    /// Starts to read the dead letters for the next entry. An entry has the dead letters of only one virtual host, and the
+    /// virtual hosts take turns. So the work of an entry belongs to a single virtual host.
+    /// </summary>
     private void Load()
     {
         if (context.Machine.NextHostWithoutHeaders(_lastHost) is not { } host)

@@ -9,21 +9,22 @@ internal interface IBatchedRequest
     /// <summary>The encoded request.</summary>
     ReadOnlyMemory<byte> Encoded { get; }
 
-    /// <summary>The user who sent it; empty for the node itself.</summary>
+    /// <summary>The user who sent the request; empty for a request of the node itself.</summary>
     string User { get; }
 
     /// <summary>The number of requests in a <see cref="RequestList"/>; 0 for a single request.</summary>
     int ListCount { get; }
 
     /// <summary>
-    /// The most messages that the request delivers or settles, at least 1. This decides how long applying takes.
+    /// The maximum number of messages that the request delivers or settles, at least 1. The time to apply the request depends on
+    /// this number.
     /// </summary>
     int Messages { get; }
 
     /// <inheritdoc cref="QueueRequest.Client"/>
     RequestClient Client { get; }
 
-    /// <summary>How many requests of the list are applied, while others are not. Otherwise 0.</summary>
+    /// <summary>The number of applied requests of a list that is only partly applied; otherwise 0.</summary>
     int AppliedCount { get; set; }
 
     /// <summary>Whether the request has ended already, and so is left out of the next batch.</summary>

@@ -16,12 +16,12 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     public uint Id { get; private set; }
 
     /// <summary>
-    /// Whether the node has a later run of another process. Somebody has started a copy of the data folder, so this process must
-    /// no longer take part.
+    /// Whether another process of this node has opened a later run. This happens when somebody starts a copy of the data folder.
+    /// This process must then stop taking part in the cluster.
     /// </summary>
     public bool IsReplaced { get; private set; }
 
-    /// <summary>Compares the run with the state, after entries were applied.</summary>
+    /// <summary>Updates the run from the state, after entries were applied.</summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
     public void Update(RunInfo? last)
     {
@@ -32,7 +32,8 @@ internal sealed class ProcessRun(uint node, ulong nonce)
     }
 
     /// <summary>
-    /// What to propose while there is no run. If the state has changed since, the proposal does nothing. So it may be sent again.
+    /// Creates the request that opens a run for this process. The request has no effect if the node's last run has changed in the
+    /// meantime, so it is safe to send it again.
     /// </summary>
     /// <param name="last">The last run of this node, or null if it never had one.</param>
     public OpenRun Proposal(RunInfo? last) => new(node, last?.Id ?? 0, nonce);

@@ -13,9 +13,9 @@ internal sealed record SentBatch<TRequest>(
 /// <param name="Count">How many requests of the list are in this batch; 1 for a single request.</param>
 internal readonly record struct BatchPart<TRequest>(TRequest Request, int Count)
 {
-    /// <summary>The expected steps above those of ordinary requests.</summary>
+    /// <summary>The expected work of this part, in steps, beyond the work of ordinary requests.</summary>
     public long ExpectedWork { get; init; }
 
-    /// <summary>The measured steps above those of ordinary requests.</summary>
+    /// <summary>The measured work of this part, in steps, beyond the work of ordinary requests.</summary>
     public long ExtraWork { get; init; }
 }

@@ -5,10 +5,11 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The requests of this node that are in no batch, and the order in which they are sent (docs/decisions/0030). Virtual hosts take
-/// turns. Within a virtual host the order is FIFO, except that <em>slow</em> clients wait aside: those whose last requests took
-/// more than an ordinary request may. The slow clients of a virtual host share a window of work. When the window is full, they
-/// wait until all of it is applied, and then as long again. So they use at most half of the time of the replicas.
+/// Holds the requests of this node that are not in a batch yet, and decides the order in which they are sent
+/// (docs/decisions/0030). Virtual hosts take turns. Within a virtual host the order is FIFO, except that <em>slow</em> clients
+/// wait in separate queues. A client is slow if its last requests took more work than an ordinary request may take. The slow
+/// clients of a virtual host share a window, which limits their work in flight. When the window is full, they wait until all of
+/// this work is applied, and then pause for the same time again. So they use at most half of the time of the replicas.
 /// </summary>
 internal sealed class WaitingRequests<TRequest>
     where TRequest : IBatchedRequest
@@ -21,18 +22,23 @@ internal sealed class WaitingRequests<TRequest>
     /// <summary>See <see cref="EngineLimits.MaxWorkPerEntry"/>. All thresholds are shares of this value.</summary>
     public long MaxWorkPerEntry { get; set; } = EngineLimits.Default.MaxWorkPerEntry;
 
-    /// <summary>The most steps of an ordinary request. A batch that is full of such requests is not cut.</summary>
+    /// <summary>
+    /// The maximum work of an ordinary request, in steps. A batch that is full of ordinary requests is not cut.
+    /// </summary>
     public long OrdinaryWork => MaxWorkPerEntry / BatchWriter.MaxRequests;
 
     public int Count { get; private set; }
 
-    /// <summary>The size of all requests as they are encoded.</summary>
+    /// <summary>The total encoded size of the waiting requests.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The extra work that the slow clients of a virtual host may have in flight.</summary>
     private long WindowWork => Math.Max(1, MaxWorkPerEntry / 2);
 
-    /// <summary>Less extra work of a virtual host in one entry slows nobody down: a subscription, or a rare fan-out.</summary>
+    /// <summary>
+    /// The extra work of a virtual host in one entry above which its clients can become slow. A smaller amount, for example from
+    /// a subscription or a rare fan-out, is ignored.
+    /// </summary>
     private long NoticeableWork => MaxWorkPerEntry / 64;
 
     /// <summary>If clients that were not slow cause this much extra work in one entry, their whole virtual host pauses.</summary>
@@ -45,7 +51,9 @@ internal sealed class WaitingRequests<TRequest>
         OnAdded(tenant, request);
     }
 
-    /// <summary>Puts requests that were sent and not executed before all others of their clients.</summary>
+    /// <summary>
+    /// Puts back requests that were sent but not executed. They go ahead of the other requests of their clients.
+    /// </summary>
     public void Return(IEnumerable<TRequest> requests)
     {
         foreach (IGrouping<Tenant, TRequest> returned in requests.GroupBy(TenantOf))
@@ -58,7 +66,7 @@ internal sealed class WaitingRequests<TRequest>
         }
     }
 
-    /// <summary>Finds what is sent next: a request, or the first requests of a list.</summary>
+    /// <summary>Finds the next part to send: a request, or the first requests of a list.</summary>
     /// <returns>False if nothing may be sent now.</returns>
     public bool TryPeek(out BatchPart<TRequest> part)
     {
@@ -86,7 +94,7 @@ internal sealed class WaitingRequests<TRequest>
         return false;
     }
 
-    /// <summary>Removes what <see cref="TryPeek"/> has found, because it is sent now.</summary>
+    /// <summary>Removes the part that <see cref="TryPeek"/> has found, because the part is sent now.</summary>
     public void Take(in BatchPart<TRequest> part, long nowMs)
     {
         Tenant tenant = _turns.Dequeue();
@@ -94,7 +102,7 @@ internal sealed class WaitingRequests<TRequest>
         Remove(tenant);
         tenant.WorkInFlight += part.ExpectedWork;
 
-        // The rest of a list is in no queue until this part is applied, so nothing may follow it.
+        // The rest of a list returns here only when this part is applied. Until then, later requests must not be sent.
         bool isPartial = part.Request.AppliedCount + part.Count < part.Request.ListCount;
         if (isPartial || tenant.WorkInFlight >= WindowWork)
         {
@@ -102,7 +110,7 @@ internal sealed class WaitingRequests<TRequest>
         }
     }
 
-    /// <summary>Parts are no longer in flight, whether they were executed or not.</summary>
+    /// <summary>Called when parts are no longer in flight, whether they were executed or not.</summary>
     public void OnLanded(List<BatchPart<TRequest>> parts)
     {
         foreach (BatchPart<TRequest> part in parts)
@@ -134,7 +142,7 @@ internal sealed class WaitingRequests<TRequest>
                 tenant.Learn(ofClient.Key, extraWork, mayBecomeSlow: isNoticeable, nowMs);
             }
 
-            // Otherwise many new connections could each surprise the node once.
+            // Pause the whole virtual host. Otherwise each of many new connections could send one expensive request.
             if (ofTenant.Where(part => part.ExpectedWork == 0).Sum(part => part.ExtraWork) > SurprisingWork)
             {
                 tenant.WholeRest.Begin(sentMs);
@@ -148,7 +156,7 @@ internal sealed class WaitingRequests<TRequest>
     public bool IsSlowedDown(TRequest request, long sinceMs) =>
         _tenants.TryGetValue(request.Client.VirtualHost, out Tenant? tenant) && tenant.ProgressMs >= sinceMs;
 
-    /// <summary>Ends the rests that are over.</summary>
+    /// <summary>Ends the pauses of virtual hosts and slow clients when their time is over.</summary>
     public void OnTick(long nowMs, int tickMs)
     {
         foreach (Tenant tenant in _tenants.Values)
@@ -213,7 +221,9 @@ internal sealed class WaitingRequests<TRequest>
     /// <summary>A client whose requests take more than <see cref="OrdinaryWork"/>.</summary>
     private sealed class SlowClient
     {
-        /// <summary>Older than all requests of this client in <see cref="Tenant.Ordinary"/>.</summary>
+        /// <summary>
+        /// The client's waiting requests. They are older than all its requests in <see cref="Tenant.Ordinary"/>.
+        /// </summary>
         public LinkedList<TRequest> Waiting { get; } = new();
 
         /// <summary>The extra steps that the client's next request is expected to take.</summary>
@@ -238,7 +248,7 @@ internal sealed class WaitingRequests<TRequest>
 
         public bool HasTurn { get; set; }
 
-        /// <summary>The expected extra work of what slow clients have sent.</summary>
+        /// <summary>The expected extra work of the requests that slow clients have in flight.</summary>
         public long WorkInFlight { get; set; }
 
         public Rest SlowRest { get; } = new();
@@ -282,7 +292,7 @@ internal sealed class WaitingRequests<TRequest>
             return true;
         }
 
-        /// <summary>Removes what <see cref="TryPeek"/> has found.</summary>
+        /// <summary>Removes the request that <see cref="TryPeek"/> has found.</summary>
         public TRequest Dequeue()
         {
             if (Ordinary.TryDequeue(out TRequest? request))
@@ -314,7 +324,10 @@ internal sealed class WaitingRequests<TRequest>
             }
         }
 
-        /// <summary>The estimate rises at once and falls by halves, so a cheap request in between does not clear it.</summary>
+        /// <summary>
+        /// Updates the estimate of a client's extra work. The estimate rises at once, but falls by at most half each time. So one
+        /// cheap request between expensive requests does not reset it.
+        /// </summary>
         public void Learn(object key, long extraWork, bool mayBecomeSlow, long nowMs)
         {
             if (!_slow.TryGetValue(key, out SlowClient? client) && mayBecomeSlow && extraWork > 0)

@@ -25,7 +25,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     private long _snapshotBytes;
     private long _noTransferBeforeMs;
 
-    /// <summary>The disks of the followers, while this node leads.</summary>
+    /// <summary>Checks the disks of the followers while this node leads.</summary>
     public FullFollowerCheck Followers { get; } = new(context);
 
     /// <summary>The space for publishes in bytes, as last reported.</summary>
@@ -37,13 +37,13 @@ internal sealed class DiskCapacity(ReplicaContext context)
     /// <summary>Whether even the reserve is used up, so that the log accepts no entries.</summary>
     public bool IsExhausted => _space.Space == WalSpace.Exhausted;
 
-    /// <summary>The limit to name when this node's own disk is full.</summary>
+    /// <summary>The limit that a refusal reports when this node's own disk is full.</summary>
     public LimitReached Limit =>
         _space.BudgetBytes is { } budget ? new LimitReached(NodeLimit.DiskBudget, budget) : new LimitReached(NodeLimit.Disk, 0);
 
     /// <summary>
-    /// A single virtual host may fill the disk. A node whose own disk is full leaves the decision to the leader, because a
-    /// majority may still have space.
+    /// The rule that divides the disk among the virtual hosts. The rule is off if there is only one virtual host. It is also off
+    /// if this node's own disk is full: then the leader decides, because a majority may still have space.
     /// </summary>
     public DiskShare Share => new(IsFull || context.Machine.VirtualHosts().Count == 1 ? null : _space.UnusedBytes);
 
@@ -69,10 +69,10 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>
-    /// Why a publish is refused; null if it is allowed. The leader decides. Followers use the leader's last report, which may be
-    /// a little old: a leader still appends what was sent before.
+    /// Returns why a publish is refused, or null if it is allowed. The leader decides. A follower uses the leader's last report,
+    /// which may be slightly out of date. The leader still appends the batches that a follower sent before it got the report.
     /// </summary>
-    /// <param name="bytes">The size of the request and of those that wait before it.</param>
+    /// <param name="bytes">The size of the request plus the size of the requests that wait ahead of it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfPublish(long bytes)
     {
         if (context.Core.Role != Role.Leader)
@@ -89,12 +89,12 @@ internal sealed class DiskCapacity(ReplicaContext context)
 
     /// <summary>Why a virtual host may not publish more on this node; null if it may.</summary>
     /// <param name="virtualHost">The id of the virtual host.</param>
-    /// <param name="bytes">The size of the request and of those that wait before it.</param>
+    /// <param name="bytes">The size of the request plus the size of the requests that wait ahead of it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfShare(uint virtualHost, long bytes) =>
         Share.Allows(context.Machine, virtualHost, bytes) ? null
             : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskShare, 0));
 
-    /// <summary>The leader has told whether it refuses publishes.</summary>
+    /// <summary>Records whether the leader refuses publishes.</summary>
     public void OnLeaderReport(StatusReport report) =>
         _leaderRefusal = report.Refusal == RequestOutcome.Replied ? null : (report.From, report.Refusal, report.Limit);
 
@@ -110,7 +110,8 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>
-    /// Tells the disk how much space the next snapshot needs, and a little more. Otherwise the size would change with every tick.
+    /// Tells the disk how much space the next snapshot needs. The reported size includes a margin, so that it does not change
+    /// with every tick.
     /// </summary>
     private void ReportSnapshotSize()
     {

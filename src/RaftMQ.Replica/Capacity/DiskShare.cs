@@ -3,16 +3,16 @@ using RaftMQ.Queues;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// How the virtual hosts share the disk of one node (docs/decisions/0033). The node checks this before a publish goes into the
-/// log, because a publish that is refused later has used the disk already.
+/// The rule that divides the disk of one node among the virtual hosts (docs/decisions/0033). The node checks the rule before a
+/// publish goes into the log, because a publish that is refused later has used the disk already.
 /// </summary>
-/// <param name="UnusedBytes">The space that is left on the disk; null if the rule does not hold on this node now.</param>
+/// <param name="UnusedBytes">The space that is left on the disk; null if the rule is not in force on this node now.</param>
 public readonly record struct DiskShare(long? UnusedBytes)
 {
-    /// <summary>About what a message takes in the log and in two snapshots, besides its payload.</summary>
+    /// <summary>The approximate overhead of a message in the log and in two snapshots, without its payload.</summary>
     private const int BytesPerMessage = 64;
 
-    /// <summary>About how many bytes of each disk a virtual host uses.</summary>
+    /// <summary>Estimates how many bytes a virtual host uses on the disk of each node.</summary>
     public static long UsedBy(QueueEngine queues, uint virtualHost) =>
         queues.Used(virtualHost, Resource.Bytes) + (queues.Used(virtualHost, Resource.Messages) * BytesPerMessage);
 

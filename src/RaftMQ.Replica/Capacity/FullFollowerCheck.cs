@@ -3,8 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// Notices on the leader that a follower with a full disk stores no more entries. This follower cannot free any space by itself.
-/// It needs a small snapshot (docs/decisions/0009).
+/// Detects on the leader that a follower with a full disk stores no more entries. The follower cannot free any space by itself.
+/// It needs a small snapshot from the leader (docs/decisions/0009).
 /// </summary>
 internal sealed class FullFollowerCheck(ReplicaContext context)
 {

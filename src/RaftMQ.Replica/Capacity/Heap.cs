@@ -9,24 +9,29 @@ public readonly record struct Heap(long Bytes)
 {
     private const long Mebibyte = 1024 * 1024;
 
-    /// <summary>The program itself, the end of the log, and the first requests.</summary>
+    /// <summary>The memory that is reserved for the program itself, the newest log entries, and the first requests.</summary>
     private const long FixedBytes = 48 * Mebibyte;
 
     private const long SmallestBudgetBytes = 8 * Mebibyte;
 
-    /// <summary>Large enough for any state.</summary>
+    /// <summary>A heap that is large enough for any state.</summary>
     public static Heap Unlimited { get; } = new(4 * EngineLimits.Highest);
 
-    /// <summary>The default budget for the state. The other half is for requests, snapshots and the garbage collector.</summary>
+    /// <summary>
+    /// The default memory budget for the state: about half of the heap. The other half is for requests, snapshots and the garbage
+    /// collector.
+    /// </summary>
     public long DefaultBudgetBytes => Math.Max((Bytes / 2) - FixedBytes, SmallestBudgetBytes);
 
-    /// <summary>The largest state that the process accepts, for example after a restart with less memory.</summary>
+    /// <summary>
+    /// The maximum size of a state that the process accepts. It matters, for example, after a restart with less memory.
+    /// </summary>
     public long MaxStateBytes => Math.Max((Bytes / 4 * 3) - FixedBytes, SmallestBudgetBytes / 4 * 5);
 
     /// <summary>The largest budget. Four kinds of small things may each exceed the limit of the state by a sixteenth.</summary>
     public long MaxBudgetBytes => MaxStateBytes / 5 * 4;
 
-    /// <summary>Requires that a state fits.</summary>
+    /// <summary>Throws if a state is too large for this heap.</summary>
     /// <param name="stateBytes">See <see cref="QueueEngine.MemoryBytes"/>.</param>
     /// <exception cref="StorageRefusedException">The state does not fit. The message says how much memory the process
     /// needs.</exception>

@@ -7,15 +7,15 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// The leader keeps <see cref="EngineLimits.MaxMemoryBytes"/> at the memory budget of the smallest voter. The limit goes through
-/// the log, so applying never depends on the memory of a node (docs/decisions/0030).
+/// Keeps <see cref="EngineLimits.MaxMemoryBytes"/> equal to the smallest memory budget of any voter, while this node leads. The
+/// limit goes through the log, so applying never depends on the memory of a node (docs/decisions/0030).
 /// </summary>
 internal sealed class MemoryLimit(ReplicaContext context)
 {
     private readonly Dictionary<ServerId, long> _budgets = [];
     private LogPosition _proposed;
 
-    /// <summary>Another server has reported its budget.</summary>
+    /// <summary>Records the memory budget that another server has reported.</summary>
     public void OnBudget(ServerId server, long bytes) => _budgets[server] = bytes;
 
     /// <summary>Proposes a new limit if this node leads. Call it before requests are appended.</summary>
@@ -31,7 +31,7 @@ internal sealed class MemoryLimit(ReplicaContext context)
         long smallest = Math.Min(context.Options.MemoryBudgetBytes, EngineLimits.Highest);
         foreach (PeerProgress peer in context.Core.Peers)
         {
-            // A voter that has not reported may be the reason for the current limit.
+            // If a voter has not reported its budget, assume the current limit: the limit may come from that voter.
             bool isVoter = context.Core.Membership!.Counts(peer.Server);
             smallest = isVoter ? Math.Min(smallest, _budgets.GetValueOrDefault(peer.Server, current)) : smallest;
         }

@@ -3,7 +3,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>
-/// Gets the messages of one subscribed consumer of this node. The replica calls it on its own thread, so no method may block.
+/// Gets the messages of one subscribed consumer of this node. The replica calls the methods on its own thread, so they must not
+/// block.
 /// </summary>
 public interface IDeliveryTarget
 {
@@ -13,14 +14,16 @@ public interface IDeliveryTarget
     /// <summary>The id of the consumer's session. The consumer ends with the session.</summary>
     uint Session { get; }
 
-    /// <summary>The consumer exists. Its first message comes after this call.</summary>
+    /// <summary>Called when the consumer was created. Its first message comes after this call.</summary>
     void OnSubscribed();
 
-    /// <summary>The consumer got a message.</summary>
-    /// <param name="content">The payload as it is in the log; empty if it must be read from disk first. It keeps the whole log
-    /// entry in memory.</param>
+    /// <summary>Passes a delivered message to the consumer.</summary>
+    /// <param name="content">
+    /// The payload as it is in the log; empty if it must be read from disk first. A reference to the payload keeps the whole log
+    /// entry in memory.
+    /// </param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content);
 
-    /// <summary>The consumer no longer exists, although its client has not cancelled it.</summary>
+    /// <summary>Called when the consumer no longer exists, although its client has not cancelled it.</summary>
     void OnEnded(SubscriptionEnd end);
 }

@@ -3,12 +3,12 @@ namespace RaftMQ.Replica.Consumers;
 /// <summary>Why a consumer ended without a request of its client.</summary>
 public enum SubscriptionEnd
 {
-    /// <summary>Its queue was deleted.</summary>
+    /// <summary>The consumer's queue was deleted.</summary>
     QueueDeleted,
 
     /// <summary>
-    /// The cluster has declared this node dead, or the node has missed entries. The messages of the consumer have returned, or
-    /// return when its session ends. The client must connect again.
+    /// The cluster has declared this node dead, or the node has missed entries. The messages of the consumer have returned to
+    /// their queue, or will return when its session ends. The client must connect again.
     /// </summary>
     Lost,
 }

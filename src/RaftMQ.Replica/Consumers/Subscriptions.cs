@@ -9,7 +9,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>
-/// The subscribed consumers of this node's clients. Each node computes all deliveries, and passes on those of its own consumers.
+/// The subscribed consumers of this node's clients. Every node computes the deliveries of all consumers, and passes on only the
+/// deliveries for its own consumers.
 /// </summary>
 internal sealed class Subscriptions(ReplicaContext context)
 {
@@ -19,12 +20,11 @@ internal sealed class Subscriptions(ReplicaContext context)
     public bool Any => _targets.Count > 0;
 
     /// <summary>
-    /// An entry was applied. It may have messages for a consumer that it adds or removes. So consumers are added first, and
-    /// removed last.
+    /// Passes the deliveries of an applied entry to the consumers. The entry may deliver messages to a consumer that the same
+    /// entry adds or removes. So consumers are added first, and removed last.
     /// </summary>
     /// <param name="run">The run of this process.</param>
     /// <param name="own">The requests of this node in the entry.</param>
-    /// <param name="results">The results of the entry.</param>
     public void OnApplied(uint run, IReadOnlyList<BatchPart<PendingOperation>> own, EngineResults results)
     {
         int place = 0;
@@ -98,7 +98,9 @@ internal sealed class Subscriptions(ReplicaContext context)
         }
     }
 
-    /// <summary>The run of this process has ended, or this node has missed deliveries.</summary>
+    /// <summary>
+    /// Ends all consumers. Called when the run of this process has ended, or when this node has missed deliveries.
+    /// </summary>
     public void OnLost()
     {
         foreach (IDeliveryTarget target in _targets.Values)

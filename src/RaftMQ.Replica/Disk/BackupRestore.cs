@@ -11,12 +11,12 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Creates the data folder of a new cluster with one node from a backup. The new cluster has its own id, so that members of the
-/// old one cannot join it. The identity is written last. Before that, no node starts with the folder.
+/// Creates the data folder of a new one-node cluster from a backup. The new cluster has its own id, so that members of the old
+/// cluster cannot join it. The identity file is written last, and no node starts with the folder until that file exists.
 /// </summary>
 public static class BackupRestore
 {
-    /// <summary>Fills an empty folder.</summary>
+    /// <summary>Restores a backup into an empty folder.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
     /// <param name="pieces">The backup, in pieces of any size.</param>
     /// <param name="member">The node. Its incarnation is chosen here.</param>
@@ -69,7 +69,9 @@ public static class BackupRestore
         return (state, identity);
     }
 
-    /// <summary>The first entry of the new cluster: the settings and the version of the old one, and one member.</summary>
+    /// <summary>
+    /// Creates the first entry of the new cluster. It has the settings and the version of the old cluster, and one member.
+    /// </summary>
     private static LogEntry FirstEntryOf(
         SnapshotMetadata metadata, ServerIdentity identity, Member member, ClusterVersions understands)
     {

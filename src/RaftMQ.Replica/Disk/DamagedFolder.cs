@@ -13,15 +13,18 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 public static class DamagedFolder
 {
-    /// <summary>With fewer members, the others have no majority without this node. Only a majority can add it again.</summary>
+    /// <summary>
+    /// The minimum cluster size for an automatic repair. In a smaller cluster, the other nodes have no majority without this
+    /// node, and only a majority can add the node again.
+    /// </summary>
     public const int MinMembers = 3;
 
-    /// <summary>A new log needs this many segments before it accepts the first entry.</summary>
+    /// <summary>The number of segments that a new log needs before it accepts the first entry.</summary>
     private const int SegmentsToBegin = 2;
 
     /// <summary>Sets a damaged folder aside, durably.</summary>
     /// <param name="files">The folder, which is not in use.</param>
-    /// <param name="node">The node that should own it.</param>
+    /// <param name="node">The node that should own the folder.</param>
     /// <param name="sizes">The sizes of the log.</param>
     /// <param name="damage">A description of the damage.</param>
     /// <returns>Null if the folder was set aside; otherwise the reason why not.</returns>
@@ -50,7 +53,10 @@ public static class DamagedFolder
         }
     }
 
-    /// <summary>If the cluster of the folder is unknown, the node could join a wrong one afterwards.</summary>
+    /// <summary>
+    /// Returns a reason if the folder belongs to another node or its owner is unknown; otherwise null. A node that does not know
+    /// the cluster of its folder could join the wrong cluster afterwards.
+    /// </summary>
     private static string? ValidateOwner(IFileSystem files, NodeId node)
     {
         try
@@ -64,8 +70,8 @@ public static class DamagedFolder
     }
 
     /// <summary>
-    /// Whether the disk has space for a new log. The budget does not matter, because files that were set aside do not count.
-    /// Temporary files and files that were set aside earlier are deleted.
+    /// Whether the disk has space for a new log. The disk budget does not matter, because files that were set aside do not count
+    /// towards it. Temporary files and files that were set aside earlier count as free space, because they will be deleted.
     /// </summary>
     private static bool HasSpace(IFileSystem files, WalOptions sizes)
     {

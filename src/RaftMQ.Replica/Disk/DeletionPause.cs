@@ -9,7 +9,9 @@ internal sealed class DeletionPause
 {
     private const long BytesBetweenPauses = 4 * 1024 * 1024;
 
-    /// <summary>The first tick may come at once, so two give a pause of 50 to 100 ms.</summary>
+    /// <summary>
+    /// The length of a pause in ticks. The first tick may come at once, so two ticks give a pause of 50 to 100 ms.
+    /// </summary>
     private const int Ticks = 2;
 
     private long _freedAtLastPause;

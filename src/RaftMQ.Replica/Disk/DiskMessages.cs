@@ -3,8 +3,8 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>The log worker has made records durable. The other worker gets this message before the replica is told.</summary>
-/// <param name="Update">What the log worker has written.</param>
+/// <summary>Tells the other worker that the log worker has made records durable. It is sent before the replica is told.</summary>
+/// <param name="Update">The changes that the log worker has made to the log.</param>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
     /// <inheritdoc/>
@@ -12,22 +12,23 @@ public sealed record LogWritten(LogUpdate Update) : DiskWork
 }
 
 /// <summary>The log worker needs more spare segments for its next write.</summary>
-/// <param name="Count">How many spare segments it needs, including those that it has.</param>
+/// <param name="Count">The total number of spare segments that the log worker needs, including those that it already has.</param>
 public sealed record SparesRequired(int Count) : DiskWork;
 
 /// <summary>A spare segment for the log worker.</summary>
-/// <param name="Spare">The segment.</param>
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
 /// <summary>
-/// The log worker is to replace the log by a received snapshot. It replies with <see cref="LogReplaced"/>. Until then the other
-/// worker does nothing else.
+/// Asks the log worker to replace the log by a received snapshot. The log worker replies with <see cref="LogReplaced"/>. Until
+/// then the other worker does nothing else.
 /// </summary>
 /// <param name="Metadata">The snapshot.</param>
 public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
 
 /// <summary>The reply to <see cref="LogReplacement"/>.</summary>
-/// <param name="Update">What was written; null if nothing has changed.</param>
-/// <param name="DiskFull">If nothing has changed: what the disk has no space for, or null if only spare segments are
-/// missing.</param>
+/// <param name="Update">The changes to the log; null if the log was not replaced.</param>
+/// <param name="DiskFull">
+/// The error message if the log was not replaced because the disk is full. Null if the log was replaced, or if only spare
+/// segments are missing.
+/// </param>
 public sealed record LogReplaced(LogUpdate? Update, string? DiskFull = null) : DiskWork;

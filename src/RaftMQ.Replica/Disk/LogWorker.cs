@@ -22,7 +22,7 @@ public sealed class LogWorker : IDiskWorker
     public LogWorker(IFileSystem files, ReplicaFolder folder) =>
         (_files, _identity, _log) = (files, folder.Identity, folder.Log.Writer);
 
-    /// <summary>How often writes were made durable.</summary>
+    /// <summary>The number of syncs that made writes durable.</summary>
     public long Syncs { get; private set; }
 
     /// <inheritdoc/>
@@ -96,8 +96,9 @@ public sealed class LogWorker : IDiskWorker
     }
 
     /// <summary>
-    /// Writes that wait for space are dropped: the snapshot replaces their entries, and the new log begins with their term and
-    /// vote. Otherwise they would wait for ever, because only the snapshot frees space.
+    /// Replaces the log by a received snapshot. Writes that wait for disk space are dropped: the snapshot replaces their entries,
+    /// and the new log begins with their term and vote. Otherwise these writes would wait for ever, because only the snapshot
+    /// frees space.
     /// </summary>
     private void Replace(LogReplacement replacement, List<DiskResult> results)
     {

@@ -10,10 +10,10 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// The data of one node, for the case that a majority of the folders is lost for good, or that an entry cannot be applied. It
-/// includes all entries of the log that the operator does not drop, because the node cannot know which of them were committed.
-/// The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of the old one
-/// cannot join.
+/// The data that is recovered from one node when a majority of the data folders is permanently lost, or when an entry cannot be
+/// applied. The data includes all log entries that the operator does not drop, because the node cannot know which entries were
+/// committed. The data has the form of a backup. <see cref="BackupRestore"/> creates a new cluster from it, which members of the
+/// old cluster cannot join.
 /// </summary>
 /// <param name="Machine">The state machine after all entries were applied.</param>
 /// <param name="Last">The last entry of the log.</param>
@@ -26,7 +26,7 @@ public sealed record MinorityRecovery(
     private const int BytesPerPiece = 1024 * 1024;
     private const int ChunkBytes = 64 * 1024;
 
-    /// <summary>Reads a folder.</summary>
+    /// <summary>Recovers the data of a folder by applying its log.</summary>
     /// <param name="folder">The open folder, which nothing else uses.</param>
     /// <param name="progress">Called with the number of bytes applied so far; may be null.</param>
     /// <param name="cuts">The entries to drop. Entries in the snapshot of the folder cannot be dropped.</param>
@@ -59,7 +59,8 @@ public sealed record MinorityRecovery(
     }
 
     /// <summary>
-    /// No entry is rewritten or removed. So messages keep the places of their bodies, and the last configuration stays valid.
+    /// Applies the log, and skips the requests of the dropped entries. No entry is rewritten or removed. So the message bodies
+    /// keep their positions in the log, and the last configuration stays valid.
     /// </summary>
     private static void ApplyLog(ReplicaFolder folder, QueueEngine machine, RecoveryCuts cuts, Action<RecoveryProgress>? progress)
     {
@@ -100,7 +101,9 @@ public sealed record MinorityRecovery(
         }
     }
 
-    /// <summary>Combines frames to larger pieces. A frame may be one small message, and each piece is synced.</summary>
+    /// <summary>
+    /// Combines frames into larger pieces. The reader syncs after each piece, and a frame may be only one small message.
+    /// </summary>
     private static IEnumerable<ReadOnlyMemory<byte>> Combine(IEnumerable<byte[]> frames)
     {
         using var piece = new MemoryStream();

@@ -9,8 +9,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Does all work with the disk for which no commit waits: it reads entries and bodies, writes and sends snapshots, deletes old
-/// log segments, prepares new ones, and checks all files for damage. The <see cref="LogWorker"/> writes the log.
+/// Does all disk work that no commit waits for: it reads entries and bodies, writes and sends snapshots, deletes old log
+/// segments, prepares new segments, and checks all files for damage. The <see cref="LogWorker"/> writes the log.
 /// </summary>
 public sealed class ReplicaDisk : IDiskWorker, IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private Queue<DiskWork> _postponed = new();
     private (SnapshotPiece Piece, RestoredState State)? _installing;
 
-    /// <summary>A snapshot whose last entry is not durable in this log yet.</summary>
+    /// <summary>A snapshot that waits to be written, because its last entry is not durable in this node's log yet.</summary>
     private SnapshotSave? _early;
     private int _scrubRests;
     private DiskSpaceInput? _reportedSpace;
@@ -108,7 +108,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         {
             if (savedBytes == 0)
             {
-                // The next attempt has the space of the reserve.
+                // The snapshot did not fit on the disk. Let the next attempt use the reserve.
                 Log.UseReserve();
             }
 
@@ -206,9 +206,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <summary>
-    /// Begins the snapshot that was asked for, once this log has all of its entries. The next start requires that. The replica
-    /// applies entries that a majority has stored, even if its own disk is slower. If this disk is full, the entries may never
-    /// come, and there is no snapshot.
+    /// Begins to write the requested snapshot once all its entries are in this node's log, because the next start requires these
+    /// entries. The log can be behind, because the replica applies entries that a majority has stored, even if its own disk is
+    /// slower. If this disk is full, the entries may never be written, so the snapshot is given up.
     /// </summary>
     private void BeginEarlySnapshot(List<DiskResult> results)
     {

@@ -11,7 +11,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// The open data folder of a replica. If a crash interrupted a change of the folder, the next opening completes it.
+/// The open data folder of a replica. If a crash interrupted a change of the folder, opening the folder completes that change.
 /// </summary>
 /// <param name="Identity">Cluster, node and incarnation.</param>
 /// <param name="IsNew">Whether the folder was empty, so that the incarnation is new.</param>
@@ -42,10 +42,11 @@ public sealed record ReplicaFolder(
     public Heap Heap { get; private init; }
 
     /// <summary>Opens a folder that the caller has locked, and recovers its content.</summary>
-    /// <param name="node">The node that should own it.</param>
+    /// <param name="node">The node that should own the folder.</param>
     /// <param name="options">The sizes of the log.</param>
-    /// <param name="drawId">Returns a new random number with each call, never zero. They are used for the incarnation and for
-    /// segments.</param>
+    /// <param name="drawId">
+    /// Returns a new random number with each call, never zero. The numbers identify the incarnation and the segments.
+    /// </param>
     /// <param name="progress">Called from time to time during a long recovery; may be null.</param>
     /// <param name="joins">The only cluster that an uninitialised node may join; none if it may join any.</param>
     /// <param name="understands">The supported cluster versions; null for those of this program.</param>
@@ -83,7 +84,7 @@ public sealed record ReplicaFolder(
 
         ClusterVersions versions = understands ?? ClusterVersions.OfThisProgram;
 
-        // The snapshots first: an unfinished one may use the space that the log needs to recover.
+        // Open the snapshots first: an unfinished snapshot may occupy the space that the log needs to recover.
         SnapshotStore snapshots = SnapshotStore.Open(files);
         BodyStore bodies = BodyStore.Open(files, options);
         WriteAheadLog log = WriteAheadLog.Open(files, options, drawId, progress, out RecoveredLog recovered);
@@ -123,7 +124,7 @@ public sealed record ReplicaFolder(
 
     /// <summary>Reads parts of entries with message bodies, from body files or from the log.</summary>
     /// <param name="wanted">The parts, ascending by entry and offset.</param>
-    /// <param name="into">Receives the content of the first parts, in the same order.</param>
+    /// <param name="into">Receives the contents in the same order. If reading ends early, only the first parts are added.</param>
     /// <param name="maxBytes">Reading ends when about this much was read from the disk. At least one part is read.</param>
     /// <exception cref="StorageDamagedException">A part is missing or has changed.</exception>
     /// <exception cref="StorageFailedException">The disk could not be read.</exception>
@@ -147,8 +148,8 @@ public sealed record ReplicaFolder(
     }
 
     /// <summary>
-    /// Requires that the log contains the last entry of the snapshot. It was durable when the snapshot was taken. If it is
-    /// missing, the log has lost entries that may have been acknowledged.
+    /// Throws unless the log contains the last entry of the snapshot. That entry was durable when the snapshot was taken. If it
+    /// is missing, the log has lost entries that may have been acknowledged.
     /// </summary>
     private static void RequireInLog(IFileSystem files, SnapshotMetadata metadata, RecoveredLog recovered)
     {
@@ -183,7 +184,8 @@ public sealed record ReplicaFolder(
         a.Position == b.Position && a.Kind == b.Kind && a.Time == b.Time && a.Payload.Span.SequenceEqual(b.Payload.Span);
 
     /// <summary>
-    /// Writes the cluster to the identity file if a crash prevented it. The first entry of the log becomes durable before.
+    /// Writes the cluster id to the identity file if a crash prevented that write. This can happen because the first entry of the
+    /// log becomes durable before the identity file is written.
     /// </summary>
     private static ServerIdentity CompleteIdentity(IFileSystem files, ServerIdentity identity, RecoveredLog recovered)
     {

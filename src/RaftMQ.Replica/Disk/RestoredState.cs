@@ -10,7 +10,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>The state that was restored from a snapshot. The replica continues after it.</summary>
+/// <summary>The state that was restored from a snapshot. The replica continues with the entry after the snapshot.</summary>
 /// <param name="Machine">The restored state machine.</param>
 /// <param name="Metadata">The metadata of the snapshot.</param>
 /// <param name="Bytes">The size of the snapshot.</param>
@@ -74,7 +74,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         new(new LogIndex(message.Entry), (int)message.Offset, (int)message.Length);
 
     /// <summary>Lists the bodies that a state refers to.</summary>
-    /// <exception cref="FormatException">A message cannot be in a log entry.</exception>
+    /// <exception cref="FormatException">A message has a position that is impossible in a log entry.</exception>
     internal static LiveBodies LiveIn(EngineSnapshot state)
     {
         var live = new LiveBodies();
@@ -92,7 +92,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
         return live;
     }
 
-    /// <summary>Applies the rules for received entries to a received snapshot.</summary>
+    /// <summary>Validates a received snapshot with the same rules as received entries.</summary>
     private static void RequireRules(SnapshotMetadata metadata, ClusterVersions understands)
     {
         string? rule = EntryRules.IsValid(metadata.Time) ? null : $"{metadata.Time} is not a valid time";
@@ -108,8 +108,8 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
     }
 
     /// <summary>
-    /// Requires the first entry of the cluster, and at most one later membership. Both are decoded here, so that no error is
-    /// found later.
+    /// Throws unless the configurations are the first entry of the cluster and at most one later membership. Both are decoded
+    /// here, so that a format error cannot appear later.
     /// </summary>
     private static void RequireConfigurations(SnapshotMetadata metadata)
     {

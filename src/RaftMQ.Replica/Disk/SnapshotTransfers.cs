@@ -7,7 +7,9 @@ using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>Reads snapshots for followers, with one stream for each, and writes a snapshot that a leader sends (§7).</summary>
+/// <summary>
+/// Reads snapshots for followers, with one stream for each follower, and writes a snapshot that a leader sends (§7).
+/// </summary>
 internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder, SnapshotUpkeep upkeep) : IDisposable
 {
     private readonly Dictionary<ServerId, SnapshotSource> _sources = [];
@@ -34,7 +36,9 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             : new SnapshotGoneInput(load);
     }
 
-    /// <summary>Keeps the snapshots that are being sent, in addition to the newest. Others may be deleted at once.</summary>
+    /// <summary>
+    /// Keeps the newest snapshot and the snapshots that are being sent. Other snapshots may be deleted at once.
+    /// </summary>
     public void Keep(IReadOnlyList<LogPosition> beingSent)
     {
         foreach ((ServerId server, SnapshotSource source) in _sources.ToArray())
@@ -50,7 +54,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     }
 
     /// <summary>Writes a received piece of a snapshot.</summary>
-    /// <returns>The state when the snapshot is complete and can be installed; null before.</returns>
+    /// <returns>The state if the snapshot is now complete and can be installed; otherwise null.</returns>
     /// <exception cref="FormatException">The snapshot is damaged. The received part was deleted.</exception>
     /// <exception cref="DiskFullException">There is not enough space. The received part was deleted.</exception>
     /// <exception cref="StorageRefusedException">This program does not support its cluster version. The received part was
@@ -83,7 +87,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
         _sink = null;
     }
 
-    /// <summary>The log was replaced by the snapshot that was received.</summary>
+    /// <summary>Called when the received snapshot has replaced the log.</summary>
     public void OnLogReplaced()
     {
         SnapshotInstallation.OnLogReplaced(_sink!, folder.Snapshots, folder.Bodies);

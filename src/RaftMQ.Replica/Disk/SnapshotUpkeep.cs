@@ -7,12 +7,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Writes snapshots in small steps. When a new one is durable, it frees the disk space that the oldest remaining snapshot does
-/// not need.
+/// Writes snapshots in small steps. When a new snapshot is durable, this class frees the disk space that the oldest remaining
+/// snapshot does not need.
 /// </summary>
 internal sealed class SnapshotUpkeep
 {
-    /// <summary>The number of bodies that are listed between two writes.</summary>
+    /// <summary>
+    /// The number of message bodies that one step adds to the list of a new snapshot. Other writes run between the steps.
+    /// </summary>
     private const int BodiesPerStep = 16_384;
 
     private readonly ReplicaFolder _folder;
@@ -34,10 +36,12 @@ internal sealed class SnapshotUpkeep
 
     public bool IsSaving => Snapshots.IsSaving;
 
-    /// <summary>The last entry that only the oldest snapshot needs. The log up to it may be deleted.</summary>
+    /// <summary>The index up to which the log may be deleted, because the oldest snapshot contains these entries.</summary>
     public LogIndex ReleasedUpTo { get; private set; }
 
-    /// <summary>The number of snapshots whose bodies are listed. Each list needs memory for every message.</summary>
+    /// <summary>
+    /// The number of snapshots that have a list of their bodies in memory. Each list needs memory for every message.
+    /// </summary>
     public int Lists => _live.Count;
 
     public bool HasWork => IsSaving || _folder.Compaction.IsRunning;
@@ -56,9 +60,9 @@ internal sealed class SnapshotUpkeep
     public bool MustWait(bool isTick) =>
         _pause.Update(_folder.Compaction.FreedBytes, isTick) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
 
-    /// <summary>Does a small part of the work.</summary>
-    /// <param name="stepBytes">How much of a snapshot to write.</param>
-    /// <returns>The size of the snapshot when it is complete, or 0 if the disk had no space for it. Null before.</returns>
+    /// <summary>Does one small step of writing a snapshot or of compaction.</summary>
+    /// <param name="stepBytes">The number of bytes of a snapshot to write in this step.</param>
+    /// <returns>The size of the snapshot if this step completed it; 0 if the disk had no space for it; otherwise null.</returns>
     public long? Step(int stepBytes)
     {
         if (_toList is not null)
@@ -101,10 +105,10 @@ internal sealed class SnapshotUpkeep
     /// <summary>Ends the compaction, because a received snapshot is about to replace everything.</summary>
     public void Pause() => _folder.Compaction.End();
 
-    /// <summary>The received snapshot was not installed: the compaction continues.</summary>
+    /// <summary>Continues the compaction. Called when the received snapshot could not be installed.</summary>
     public void Continue() => Compact();
 
-    /// <summary>A received snapshot has replaced everything.</summary>
+    /// <summary>Called when a received snapshot has replaced the log and all other snapshots.</summary>
     public void OnLogReplaced(RestoredState state)
     {
         _toList?.Dispose();
@@ -171,7 +175,8 @@ internal sealed class SnapshotUpkeep
     }
 
     /// <summary>
-    /// Frees space before the end of the oldest snapshot. Later states need no other bodies from there than this snapshot.
+    /// Starts to compact the log up to the end of the oldest snapshot. From this part of the log, later states need only bodies
+    /// that this snapshot needs, too.
     /// </summary>
     private void Compact()
     {

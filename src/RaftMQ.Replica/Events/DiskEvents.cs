@@ -2,16 +2,16 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Events;
 
-/// <summary>There is space again. This node accepts publishes.</summary>
-/// <param name="BudgetBytes">How much the data folder may use, if that is limited.</param>
+/// <summary>The disk has space again. This node accepts publishes.</summary>
+/// <param name="BudgetBytes">The maximum size of the data folder; null if no budget is in force.</param>
 public sealed record DiskSpaceAvailable(long? BudgetBytes) : ReplicaEvent;
 
-/// <summary>Only the reserve is left. This node refuses publishes.</summary>
-/// <param name="BudgetBytes">How much the data folder may use, if that is limited.</param>
+/// <summary>Only the disk reserve is left. This node refuses publishes.</summary>
+/// <param name="BudgetBytes">The maximum size of the data folder; null if no budget is in force.</param>
 public sealed record DiskFull(long? BudgetBytes) : ReplicaEvent;
 
-/// <summary>The reserve is used up, too. This node stores nothing more.</summary>
-/// <param name="BudgetBytes">How much the data folder may use, if that is limited.</param>
+/// <summary>The disk reserve is used up, too. This node stores no more entries.</summary>
+/// <param name="BudgetBytes">The maximum size of the data folder; null if no budget is in force.</param>
 public sealed record DiskReserveUsed(long? BudgetBytes) : ReplicaEvent;
 
 /// <summary>A snapshot of the leader replaced the data of this node.</summary>
@@ -26,8 +26,8 @@ public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queu
 /// <param name="Reason">The error.</param>
 public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent
 {
-    /// <summary>What an operator can do if the disk has no space for the snapshot.</summary>
-    /// <param name="node">The words for the node with that disk.</param>
+    /// <summary>Returns advice for an operator, for the case that a disk has no space for the snapshot.</summary>
+    /// <param name="node">The name of the node with the full disk in the text, for example "this node".</param>
     public static string NoSpaceAdvice(string node) =>
         $"the snapshot needs space beside the current data of {node}: free space, consume most messages, "
         + $"or stop {node} and empty its data folder (docs/guides/full-disks.md)";

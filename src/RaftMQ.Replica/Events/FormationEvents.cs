@@ -11,7 +11,7 @@ public sealed record WaitingToJoin(ClusterId Cluster) : ReplicaEvent;
 /// <param name="IsMajorityEnough">Whether a majority of the members may create a cluster.</param>
 public sealed record WaitingForMembers(EventList<Member> Missing, bool IsMajorityEnough) : ReplicaEvent;
 
-/// <summary>All members are reachable. This node waits until another one creates the cluster.</summary>
+/// <summary>All members are reachable. This node waits until another node creates the cluster.</summary>
 /// <param name="Creator">The node that creates the cluster.</param>
 public sealed record WaitingForCreator(NodeId Creator) : ReplicaEvent;
 
@@ -21,12 +21,12 @@ public sealed record WaitingForCreator(NodeId Creator) : ReplicaEvent;
 /// <param name="Members">How many members there are.</param>
 public sealed record ClusterCreated(ClusterId Cluster, int Reachable, int Members) : ReplicaEvent;
 
-/// <summary>A majority of the members has no data and creates a new cluster. The data of the others is lost.</summary>
+/// <summary>A majority of the members has no data and creates a new cluster. The data of the other members is lost.</summary>
 public sealed record OtherDataDiscarded : ReplicaEvent;
 
 /// <summary>This node joined a cluster.</summary>
 /// <param name="Creator">The node that created it.</param>
-/// <param name="IsVoter">Whether this node is a voter at once.</param>
+/// <param name="IsVoter">Whether this node is a voter from the start.</param>
 public sealed record ClusterJoined(ClusterId Cluster, NodeId Creator, bool IsVoter) : ReplicaEvent;
 
 /// <summary>This node was invited to a cluster that it must not join.</summary>
@@ -34,13 +34,15 @@ public sealed record ClusterJoined(ClusterId Cluster, NodeId Creator, bool IsVot
 /// <param name="Own">The only cluster that this node may join.</param>
 public sealed record JoinRefused(ClusterId Refused, ClusterId Own) : ReplicaEvent;
 
-/// <summary>This incarnation created a cluster and has lost its log since.</summary>
+/// <summary>This incarnation created a cluster, but lost its log afterwards.</summary>
 public sealed record CreatorLostLog : ReplicaEvent;
 
-/// <summary>This node leaves its cluster and deletes its data, because a majority of the members does not belong to it.</summary>
+/// <summary>
+/// This node leaves its cluster and deletes its data, because a majority of the members does not belong to this cluster.
+/// </summary>
 /// <param name="Own">The cluster that this node leaves.</param>
-/// <param name="Other">The cluster of the node that showed this; none if it has no data.</param>
-/// <param name="Lost">What is lost; null if nothing was confirmed to a client.</param>
+/// <param name="Other">The cluster of the peer whose handshake revealed the problem; none if that peer has no data.</param>
+/// <param name="Lost">The data that is lost; null if nothing was confirmed to a client.</param>
 public sealed record ClusterAbandoned(ClusterId Own, ClusterId Other, LostData? Lost) : ReplicaEvent;
 
 /// <summary>The data of a node that leaves its cluster.</summary>
@@ -52,10 +54,10 @@ public readonly record struct LostData(long Messages, int Queues, ulong Entries)
 /// <summary>
 /// The data folder is an older copy. This node takes no part in its cluster until an operator has emptied the folder.
 /// </summary>
-/// <param name="Evidence">How this was detected.</param>
+/// <param name="Evidence">The evidence that the folder is an older copy.</param>
 public sealed record OlderCopyDetected(OlderCopy Evidence) : ReplicaEvent;
 
-/// <summary>This node has everything again that was committed, so the damaged files that were set aside are deleted.</summary>
+/// <summary>This node has caught up with all committed entries, so the damaged files that were set aside are deleted.</summary>
 /// <param name="Files">How many files were deleted.</param>
 public sealed record SetAsideFilesDeleted(int Files) : ReplicaEvent;
 

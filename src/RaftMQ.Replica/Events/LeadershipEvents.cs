@@ -12,13 +12,13 @@ public sealed record LeadershipGained(Term Term) : ReplicaEvent;
 /// <param name="Term">The current term.</param>
 public sealed record LeadershipLost(Term Term) : ReplicaEvent;
 
-/// <summary>This leader stops, and hands leadership over first.</summary>
+/// <summary>This leader is stopping, and transfers leadership first.</summary>
 public sealed record LeaderStopping : ReplicaEvent;
 
-/// <summary>This leader hands leadership over, because only its own disk stalls.</summary>
+/// <summary>This leader transfers leadership, because its own disk stalls while other disks work.</summary>
 /// <param name="StalledMs">For how long the disk has not completed a write.</param>
 public sealed record LeaderDiskStalled(long StalledMs) : ReplicaEvent;
 
-/// <summary>This leader hands leadership over, because its disk is full.</summary>
-/// <param name="Target">The node that is to lead.</param>
+/// <summary>This leader transfers leadership, because its disk is full.</summary>
+/// <param name="Target">The node that should become the leader.</param>
 public sealed record LeaderFull(NodeId Target) : ReplicaEvent;

@@ -13,11 +13,13 @@ public sealed record NodeRemoved : ReplicaEvent;
 /// <summary>This node joined an existing cluster and is a voter now.</summary>
 public sealed record NodePromoted : ReplicaEvent;
 
-/// <summary>This leader proposed what an operator asked for.</summary>
+/// <summary>This leader proposed a change that an operator requested.</summary>
 /// <param name="Position">The position of its log entry.</param>
 public sealed record ChangeProposed(ClusterChange Change, LogPosition Position) : ReplicaEvent;
 
-/// <summary>This leader makes servers voters, because they have caught up. They are learners, or nodes with a new disk.</summary>
+/// <summary>
+/// This leader promotes servers to voters, because they have caught up. They are learners, or nodes with a new disk.
+/// </summary>
 /// <param name="Nodes">The new voters.</param>
 /// <param name="Replaced">Other nodes that the new voters replace.</param>
 public sealed record VotersPromoted(EventList<NodeId> Nodes, EventList<NodeId> Replaced) : ReplicaEvent;
@@ -34,6 +36,6 @@ public sealed record VersionRaiseProposed(int From, int To) : ReplicaEvent;
 /// <summary>The cluster is at a version that not every program supports.</summary>
 public sealed record VersionChanged(int Version) : ReplicaEvent;
 
-/// <summary>This node dropped an entry of a version that its program does not support.</summary>
-/// <param name="Reason">Both versions, and what to do.</param>
+/// <summary>This node dropped an entry whose cluster version this program does not support.</summary>
+/// <param name="Reason">A text that names both versions and says what to do.</param>
 public sealed record VersionRefused(NodeId From, string Reason) : ReplicaEvent;

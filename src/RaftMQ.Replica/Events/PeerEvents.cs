@@ -13,7 +13,7 @@ public sealed record PeerUnreachable(NodeId Node, long SilentMs, bool HasOlderCo
 /// <param name="SilentMs">How long the follower did not reply.</param>
 public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 
-/// <summary>No leader confirms that it hears this node, so the node sends its clients away.</summary>
+/// <summary>No leader confirms that it hears this node, so the node disconnects its clients.</summary>
 public sealed record NodeCutOff : ReplicaEvent;
 
 /// <summary>A leader confirms again that it hears this node.</summary>
@@ -21,10 +21,10 @@ public sealed record NodeHeardAgain : ReplicaEvent;
 
 /// <summary>This node dropped a message that breaks the protocol.</summary>
 /// <param name="Reason">What is wrong with the message.</param>
-/// <param name="Dropped">How many such messages were dropped since the start.</param>
+/// <param name="Dropped">The number of invalid messages that were dropped since the start.</param>
 public sealed record InvalidMessageDropped(NodeId From, string Reason, long Dropped) : ReplicaEvent;
 
-/// <summary>This node applied a committed entry that no correct leader appends.</summary>
+/// <summary>This node applied a committed entry that is invalid: a correct leader would never have appended it.</summary>
 /// <param name="Reason">What is wrong with the entry.</param>
 public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : ReplicaEvent;
 
@@ -33,12 +33,12 @@ public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : Replic
 /// <param name="Known">The member in the log; null if the node is not a member.</param>
 public sealed record ConfiguredAddressDiffers(Member Configured, Member? Known) : ReplicaEvent;
 
-/// <summary>This node has moved and has found no leader, because the others look for it at its old address.</summary>
+/// <summary>This node has a new address and has found no leader, because the other nodes still use its old address.</summary>
 /// <param name="Configured">This node's address in the configuration file.</param>
 /// <param name="Known">This node's address in the log.</param>
 public sealed record OwnAddressUnknown(string Configured, string Known) : ReplicaEvent;
 
-/// <summary>A member connects to this leader, and this leader cannot connect to it.</summary>
+/// <summary>A member connects to this leader, but this leader cannot connect to the member.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="Configured">The address that the member announces.</param>
 /// <param name="Known">The member's address in the log.</param>

@@ -14,10 +14,15 @@ namespace RaftMQ.Replica.Formation;
 /// </summary>
 internal sealed class Bootstrap
 {
-    /// <summary>Nodes that start together do not report that they wait for each other.</summary>
+    /// <summary>
+    /// The time after the start in which this node does not report that it waits. Nodes that start together always wait a moment
+    /// for each other.
+    /// </summary>
     private const int QuietStartMs = 1_000;
 
-    /// <summary>How long a contact by an initialised node counts, whatever its id is.</summary>
+    /// <summary>
+    /// How long this node assumes that a cluster exists after an initialised node with any id has connected to it.
+    /// </summary>
     private const int ContactMs = 30_000;
 
     private readonly ReplicaContext _context;
@@ -34,7 +39,7 @@ internal sealed class Bootstrap
     private ClusterId _refused;
     private ClusterId? _toPersist;
 
-    /// <param name="recovered">What the log contains at the start.</param>
+    /// <param name="recovered">The content of the log at the start.</param>
     public Bootstrap(ReplicaContext context, PeerDirectory peers, RecoveredLog recovered)
     {
         (_context, _peers, _startedMs) = (context, peers, context.NowMs);
@@ -54,8 +59,8 @@ internal sealed class Bootstrap
     public SetAsideFiles SetAside { get; }
 
     /// <summary>
-    /// Whether a crash could still remove the first entry. Until it is durable, this node sends nothing. A peer that hears from
-    /// it would not send it the entry again.
+    /// Whether this node has the first entry, but the entry is not durable yet. During this time the node sends nothing. A peer
+    /// that had heard from this node would not send the entry again if a crash removed it.
     /// </summary>
     public bool IsBeingStored => _first is not null && !_isDurable;
 
@@ -69,7 +74,9 @@ internal sealed class Bootstrap
 
     private NodeId Self => _context.Identity.Server.Node;
 
-    /// <summary>Returns the cluster for the identity file, once after joining it.</summary>
+    /// <summary>
+    /// Returns the cluster id to write to the identity file. Only the first call after joining returns it; otherwise null.
+    /// </summary>
     public ClusterId? TakeClusterToPersist()
     {
         ClusterId? cluster = _toPersist;
@@ -94,7 +101,7 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>Another node has introduced itself.</summary>
+    /// <summary>Called when another node has introduced itself in a handshake.</summary>
     /// <param name="isContact">Whether the peer has opened the connection.</param>
     public void OnIntroduced(ServerIdentity peer, bool isContact)
     {
@@ -109,15 +116,15 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>A link came up or went down: what was sent on the old one may be lost.</summary>
+    /// <summary>Called when a link came up or went down. Messages on the old link may be lost.</summary>
     public void OnLinkChanged(ServerId server) => _sender.Forget(server);
 
-    /// <summary>A server has sent a message as a member of this cluster.</summary>
+    /// <summary>Called when a server has sent a message as a member of this cluster.</summary>
     public void OnMessage(ServerId server) => _sender.OnMessage(server);
 
     /// <summary>
-    /// Sends the first entry to others as soon as it is durable. If it were sent earlier, the creator of the cluster could forget
-    /// the entry in a crash, and lead term 1 a second time.
+    /// Sends the first entry to the other members as soon as it is durable. If the entry were sent earlier, the creator of the
+    /// cluster could lose the entry in a crash, and lead term 1 a second time.
     /// </summary>
     public void OnPersisted()
     {
@@ -128,7 +135,7 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>Whether this node may join a cluster whose first entry it was sent.</summary>
+    /// <summary>Whether this node may join the cluster whose first entry it has received.</summary>
     public bool MayJoin(ClusterId cluster, in LogEntry entry)
     {
         bool isFirst = entry.Position == BootstrapEntry.Position && entry.Kind == EntryKind.Bootstrap;
@@ -148,7 +155,7 @@ internal sealed class Bootstrap
         return may;
     }
 
-    /// <summary>Joins a cluster by its first entry, which another member sent.</summary>
+    /// <summary>Joins a cluster by storing its first entry, which another member has sent.</summary>
     public void Join(ClusterId cluster, in LogEntry entry)
     {
         var first = BootstrapEntry.Decode(entry.Payload);
@@ -186,7 +193,7 @@ internal sealed class Bootstrap
             }
         }
 
-        // Only the lowest id creates a cluster, so that two nodes never do so at the same time.
+        // Only the node with the lowest id creates a cluster, so that two nodes never create one at the same time.
         bool isComplete = reachable == _context.Options.Members.Count;
         bool isAllowed = _context.Options.Bootstrap == BootstrapPolicy.Majority
             ? MajorityHasWaited(reachable) || isComplete
@@ -261,8 +268,9 @@ internal sealed class Bootstrap
     }
 
     /// <summary>
-    /// Members that are not reachable count in every majority, too. Otherwise two majorities of the members could commit two
-    /// clusters. That happens only with <see cref="BootstrapPolicy.Majority"/>.
+    /// Returns a member for the first configuration, with its incarnation if that is known. Unreachable members are included, so
+    /// they count in every majority. Otherwise two different majorities could commit two clusters. Members can be unreachable
+    /// here only with <see cref="BootstrapPolicy.Majority"/>.
     /// </summary>
     private Member WithIncarnation(Member member)
     {

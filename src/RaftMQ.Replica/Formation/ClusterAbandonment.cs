@@ -6,8 +6,9 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>
-/// Leaves a cluster that never had a majority and never will, because too many of its first members joined another one. By the
-/// rule of the assignment, a cluster is also left when a majority of its members belongs to another one now.
+/// Leaves a cluster that never had a majority and can never get one, because too many of its first members joined another
+/// cluster. With the bootstrap policy of the course assignment, a node also leaves its cluster when a majority of the members now
+/// belongs to another cluster.
 /// </summary>
 internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory peers)
 {
@@ -15,9 +16,11 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
 
     private bool HasOnlyFirstEntry => context.Core.Log.Last == BootstrapEntry.Position;
 
-    /// <summary>A node that is not in this node's cluster has introduced itself.</summary>
+    /// <summary>
+    /// Checks whether to leave the cluster. Called when a node that is not in this cluster has introduced itself.
+    /// </summary>
     /// <param name="first">The first entry of this node's cluster.</param>
-    /// <param name="other">The cluster of that node, or none.</param>
+    /// <param name="other">The cluster of the other node; none if it has no data.</param>
     public void Check(BootstrapEntry first, ClusterId other)
     {
         if (_isDone)
@@ -49,8 +52,8 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
         }
     }
 
-    /// <summary>Whether a first member may have the first entry, or may still get it.</summary>
-    /// <param name="peer">How the member's node introduced itself, if it did.</param>
+    /// <summary>Whether a member of the first configuration may have the first entry, or may still get it.</summary>
+    /// <param name="peer">The identity that the member's node sent in its handshake; null if there was no handshake.</param>
     private bool MayBelong(Member member, ServerIdentity? peer)
     {
         if (member.Incarnation == BootstrapEntry.NotStarted)
@@ -64,8 +67,8 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
             return !peer.Value.Cluster.IsSet || peer.Value.Cluster == context.Identity.Cluster;
         }
 
-        // A node with another incarnation has lost its data. If clients have written nothing yet, a new cluster loses nothing
-        // either. Otherwise only the rule above may give up data.
+        // A node with another incarnation has lost its data. It counts as gone only if clients have written nothing yet, because
+        // then no data is lost by leaving this cluster. A cluster with data is left only if it is outvoted (see Check).
         bool isGone = peer is not null && HasOnlyFirstEntry && context.Options.Bootstrap == BootstrapPolicy.Majority;
         return !isGone;
     }

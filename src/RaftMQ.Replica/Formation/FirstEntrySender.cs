@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Formation;
 /// <summary>Sends the first log entry to members without data until they have it.</summary>
 internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory peers)
 {
-    /// <summary>A link can stay up and lose a message.</summary>
+    /// <summary>The time after which the entry is sent again. A message can be lost even while its link stays up.</summary>
     private const int RetryMs = 500;
 
     private readonly Dictionary<ServerId, long> _sentAtMs = [];
@@ -34,8 +34,8 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
     public void Forget(ServerId server) => _sentAtMs.Remove(server);
 
     /// <summary>
-    /// A server that sends messages as a member has the entry. A late message of its previous incarnation says nothing about the
-    /// new one.
+    /// Records that a server has the first entry, because it has sent a message as a member. A late message from a previous
+    /// incarnation does not count for the new incarnation.
     /// </summary>
     public void OnMessage(ServerId server)
     {
@@ -45,7 +45,10 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
         }
     }
 
-    /// <summary>Only a server that would get replies repeats the entry: the leader, or any server while there is none.</summary>
+    /// <summary>
+    /// Whether to send the entry to a server now. This node retries only if it is the leader or if there is no leader. Otherwise
+    /// the server would send it no messages, and this node would never learn that the entry has arrived.
+    /// </summary>
     private bool IsDue(ServerId server)
     {
         bool getsReplies = context.Core.Leader is not { } leader || leader == context.Identity.Server;
@@ -53,8 +56,8 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
     }
 
     /// <summary>
-    /// Whether an incarnation that the first configuration does not name gets the entry. Only a leader with a majority sends it,
-    /// so that no node joins a cluster that cannot admit it.
+    /// Whether to send the entry to an incarnation that is not in the first configuration. Only a leader that can reach a
+    /// majority sends it, so that no node joins a cluster that cannot admit the node.
     /// </summary>
     private bool MayAdmit(ServerId server) =>
         context.Core.Role == Role.Leader && context.Core.HasCommittedInOwnTerm

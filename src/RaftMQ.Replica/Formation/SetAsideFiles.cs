@@ -5,8 +5,8 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>
-/// Deletes the files of a damaged folder that was set aside (docs/decisions/0006). Before that, this node must vote again and
-/// have everything that was committed until then.
+/// Deletes the files of a damaged folder that was set aside (docs/decisions/0006). The files are kept until this node is a voter
+/// again and has applied all entries that were committed by that time.
 /// </summary>
 internal sealed class SetAsideFiles(ReplicaContext context)
 {
