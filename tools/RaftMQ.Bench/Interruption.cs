@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Bench;
 
 /// <summary>
-/// Cleans up when the benchmark is interrupted: ends its processes and deletes its folders. Each step runs once, the latest
-/// first.
+/// Cleans up when the benchmark is interrupted: stops the started processes and deletes the temporary folders. Each resource is
+/// disposed once, in the reverse order of creation.
 /// </summary>
 internal static class Interruption
 {
@@ -13,7 +13,9 @@ internal static class Interruption
     private static readonly List<PosixSignalRegistration> Signals = [];
     private static volatile bool _hasHappened;
 
-    /// <summary>Whether the benchmark was interrupted. The interruption is the cause of all later failures.</summary>
+    /// <summary>
+    /// Whether the benchmark was interrupted. Failures after an interruption are expected, and are not reported.
+    /// </summary>
     public static bool HasHappened => _hasHappened;
 
     /// <summary>Listens for Ctrl-C and termination. Call this once.</summary>
@@ -33,8 +35,8 @@ internal static class Interruption
     }
 
     /// <summary>
-    /// Creates a resource and registers its clean-up in one step. The clean-up runs at the latest when the benchmark ends or is
-    /// interrupted.
+    /// Creates a resource and registers it for clean-up, as one atomic step. The resource is disposed at the latest when the
+    /// benchmark ends or is interrupted.
     /// </summary>
     public static T Undo<T>(Func<T> make)
         where T : IDisposable
@@ -52,7 +54,7 @@ internal static class Interruption
         }
     }
 
-    /// <summary>Runs all remaining clean-up steps.</summary>
+    /// <summary>Disposes all resources that are still registered.</summary>
     public static void UndoAll()
     {
         lock (Gate)

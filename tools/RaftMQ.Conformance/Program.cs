@@ -130,7 +130,10 @@ internal static class Program
         return (Enumerable.InfiniteSequence(seed, 1).Select(Generator.Generate), line.GetValue(Count));
     }
 
-    /// <summary>Executes programs until <paramref name="count"/> of them have returned true, or none is left.</summary>
+    /// <summary>
+    /// Executes programs in parallel until <paramref name="execute"/> has returned true <paramref name="count"/> times, or no
+    /// program is left.
+    /// </summary>
     private static async Task ForEachAsync(
         IEnumerable<Recording> programs, int count, int jobs, Func<Recording, Task<bool>> execute)
     {

@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace RaftMQ.Playground.Browser;
 
-/// <summary>The <see cref="Session"/> of the page, for <c>worker.js</c>.</summary>
+/// <summary>Exports the methods of the page's <see cref="Session"/> to <c>worker.js</c>.</summary>
 [SupportedOSPlatform("browser")]
 internal static partial class Exports
 {

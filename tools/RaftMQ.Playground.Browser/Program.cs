@@ -1,2 +1,2 @@
-// The scripts call Exports. They never run this entry point, which the SDK requires.
+// The SDK requires an entry point, but it is never executed. The scripts call the methods of Exports directly.
 return 0;

@@ -4,26 +4,31 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Playground;
 
 /// <summary>
-/// Everything that decides what the playground shows. It is the part of the URL after "#" (docs/guides/playground.md).
+/// The parsed part of the URL after "#" (docs/guides/playground.md). The address completely determines what the playground shows.
 /// </summary>
 internal sealed record Address
 {
     public const int MaxInitialNodes = 7;
 
-    /// <summary>One hour. Free play has no end, and a position is reached by replaying.</summary>
+    /// <summary>
+    /// The maximum position in a story or in free play: one hour. A limit is needed because their clusters never stop, and the
+    /// playground reaches a position by replaying from the start.
+    /// </summary>
     private const long LatestPositionUs = 3_600_000_000;
 
     public ulong Seed { get; init; } = 1;
 
     public int Nodes { get; init; } = 5;
 
-    /// <summary>The name of a story, or null. A story has its own seed and nodes.</summary>
+    /// <summary>The name of the story to play, or null. A story has its own seed and its own number of nodes.</summary>
     public string? Story { get; init; }
 
-    /// <summary>The last step of the story that may begin, from 1.</summary>
+    /// <summary>The number of the story step after which the story stops, from 1.</summary>
     public int Step { get; init; } = 1;
 
-    /// <summary>The options of a simulation with its own clients and faults, or null.</summary>
+    /// <summary>
+    /// The options of a simulation to replay, which generates its own requests and faults. Null for a story or free play.
+    /// </summary>
     public SimulationOptions? Run { get; init; }
 
     /// <summary>The actions of the visitor, in chronological order.</summary>
@@ -52,7 +57,7 @@ internal sealed record Address
         };
     }
 
-    /// <summary>The address without its position.</summary>
+    /// <summary>Formats the address, without the position <see cref="At"/>.</summary>
     public override string ToString()
     {
         string actions = Actions.Count == 0 ? string.Empty : "&do=" + string.Join(',', Actions);

@@ -10,7 +10,7 @@ namespace RaftMQ.Playground;
 /// </summary>
 public sealed class Session
 {
-    /// <summary>The longest step forward or back, in microseconds: one heartbeat.</summary>
+    /// <summary>The maximum length of one step forward or back, in microseconds. This is one heartbeat interval.</summary>
     private const long LongestStepUs = 50_000;
 
     private Playback _playback;
@@ -32,7 +32,8 @@ public sealed class Session
         }
         else
         {
-            // After an action, a story never reaches its later steps.
+            // Run until the requested step of the story begins. Also stop after an action of the visitor, because the story then
+            // never reaches its later steps.
             SetGoal(long.MaxValue, () =>
                 _playback is not ManualPlayback { HasLeftStory: false, Story: { } story } || story.Step == story.LastStep);
         }
@@ -47,10 +48,10 @@ public sealed class Session
     public static string Stories() => new JsonText()
         .Objects(null, StoryCatalog.All(), (json, story) => json.Text("name", story.Name).Text("title", story.Title)).ToString();
 
-    /// <summary>Plays for a time, in microseconds.</summary>
+    /// <summary>Sets the goal to the given number of microseconds after the current time.</summary>
     public void Play(long lengthUs) => SetGoal(Now + lengthUs);
 
-    /// <summary>Goes to a time, in microseconds.</summary>
+    /// <summary>Sets the goal to the given time, in microseconds. For an earlier time, the playback restarts.</summary>
     public void Seek(long at)
     {
         if (at < Now)
@@ -71,7 +72,7 @@ public sealed class Session
     /// <summary>Goes to the previous notable event. Heartbeats are skipped.</summary>
     public void StepBack() => Seek(Math.Max(Now - LongestStepUs, _playback.Journal.Marks.LastOrDefault(mark => mark < Now)));
 
-    /// <summary>Goes to the beginning of a step of the story, and forgets all actions.</summary>
+    /// <summary>Goes to the beginning of a step of the story, and discards all actions of the visitor.</summary>
     /// <param name="step">The step, from 1.</param>
     public void GoToStep(int step)
     {
@@ -89,7 +90,9 @@ public sealed class Session
         SetGoal(long.MaxValue, () => _playback.Story!.Step == _playback.Story.LastStep);
     }
 
-    /// <summary>Executes an action now. This discards all later actions, and leaves the story.</summary>
+    /// <summary>
+    /// Executes an action at the current time. All later actions are discarded, and the story does not continue.
+    /// </summary>
     /// <param name="action">The action, for example "crash.1".</param>
     /// <exception cref="FormatException">There is no such action.</exception>
     public void Do(string action)
@@ -108,9 +111,12 @@ public sealed class Session
         return isDone;
     }
 
-    /// <summary>What the page shows, as JSON; empty if only the time has changed.</summary>
+    /// <summary>
+    /// Returns the current frame as JSON. While the page is playing, returns an empty string if only the time has changed since
+    /// the last call.
+    /// </summary>
     /// <param name="isPaused">
-    /// Whether the page is paused. The frame has the trace only then, or when the cluster has stopped.
+    /// Whether the page is paused. The frame includes the trace only if the page is paused or the cluster has stopped.
     /// </param>
     public string Show(bool isPaused)
     {

@@ -14,7 +14,7 @@ internal sealed class BenchmarkFolder : IDisposable
 
     public void Dispose()
     {
-        // Called by the owner or by an interruption, possibly at the same time.
+        // The owner of the folder and the Ctrl-C handler may call this method at the same time.
         lock (_removing)
         {
             if (Directory.Exists(Path))

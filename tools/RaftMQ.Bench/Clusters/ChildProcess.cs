@@ -76,10 +76,10 @@ internal sealed class ChildProcess : IStarted
         }
     }
 
-    /// <summary>Asks the process to exit, and kills the process if it does not.</summary>
+    /// <summary>Asks the process to exit with SIGTERM. Kills the process if it is still running after a timeout.</summary>
     public void Dispose()
     {
-        // Called by the owner or by an interruption.
+        // The owner of the process and the Ctrl-C handler may call this method at the same time.
         lock (_ending)
         {
             if (_process.HasExited)

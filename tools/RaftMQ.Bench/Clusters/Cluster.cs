@@ -26,7 +26,9 @@ internal sealed class Cluster : IDisposable
     /// <summary>The client ports of the nodes.</summary>
     public IReadOnlyList<int> Ports { get; }
 
-    /// <summary>The AMQP ports in the same order, if the benchmark chose them.</summary>
+    /// <summary>
+    /// The AMQP ports, in the same order as <see cref="Ports"/>. Empty unless the benchmark has chosen the ports.
+    /// </summary>
     public IReadOnlyList<int> AmqpPorts { get; init; } = [];
 
     /// <summary>Starts <c>raftmq dev</c> and waits until every node responds and a leader is elected.</summary>
@@ -81,10 +83,10 @@ internal sealed class Cluster : IDisposable
         return cluster;
     }
 
-    /// <summary>The reports of all nodes that respond.</summary>
+    /// <summary>Requests the status of each node. Nodes that do not respond are left out.</summary>
     public IReadOnlyList<NodeView> Views() => [.. Ports.Select(NodeView.Ask).OfType<NodeView>()];
 
-    /// <summary>The leader. If two nodes claim to lead, the higher term wins.</summary>
+    /// <summary>Waits for a leader, and returns its status. If two nodes claim to lead, the higher term wins.</summary>
     public NodeView Leader() =>
         WaitUntil(views => views.Any(view => view.Leads), StartTimeout, "a node leads")
             .Where(view => view.Leads)
@@ -138,7 +140,7 @@ internal sealed class Cluster : IDisposable
 
     public void Dispose() => _started?.Dispose();
 
-    /// <summary>Finds consecutive free ports below the ephemeral range, and returns the first.</summary>
+    /// <summary>Finds consecutive free ports below the range of ephemeral ports, and returns the first port.</summary>
     public static int FreePorts(int count)
     {
         const int Attempts = 100;

@@ -4,8 +4,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// A cluster in which each node is a child process, so that it can be killed, restarted and inspected. All limits are at their
-/// maximum, so that a large backlog is not refused.
+/// A cluster in which each node is a child process, so that a node can be killed, restarted and inspected. The limits for queues,
+/// messages and bytes are set to their maximum, so that the nodes accept a large backlog.
 /// </summary>
 internal sealed class NodeSet : IStarted
 {
@@ -31,7 +31,7 @@ internal sealed class NodeSet : IStarted
     /// <summary>Starts the nodes and waits until all are members and a leader is elected.</summary>
     /// <param name="server">The path of raftmq.dll.</param>
     /// <param name="folder">The folder for the data and the configuration files.</param>
-    /// <param name="tlsFolder">The certificates of all nodes; null for clear text.</param>
+    /// <param name="tlsFolder">The folder with the certificates of all nodes; null for clear text.</param>
     public static NodeSet Start(string server, int count, string folder, string? tlsFolder = null, bool hasAmqp = false)
     {
         Cluster.RequireServer(server);
@@ -56,10 +56,10 @@ internal sealed class NodeSet : IStarted
         }
     }
 
-    /// <summary>The node that a view describes.</summary>
+    /// <summary>Returns the node that has reported the given status.</summary>
     public ServedNode Of(NodeView view) => Nodes.First(node => node.Port == view.Port);
 
-    /// <summary>Waits until all nodes have applied what the leader knows to be committed.</summary>
+    /// <summary>Waits until all nodes have applied the log up to the leader's current commit index.</summary>
     public IReadOnlyList<NodeView> WaitUntilAllApplied(TimeSpan timeout)
     {
         ulong committed = Cluster.Leader().CommitIndex;

@@ -4,13 +4,13 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>A node as it reports itself (GET /v1/node).</summary>
+/// <summary>The status that a node reports about itself (GET /v1/node).</summary>
 /// <param name="Port">The client port.</param>
-/// <param name="Phase">"member" once the node is a voter.</param>
+/// <param name="Phase">The membership phase. The value is "member" when the node has become a voter.</param>
 /// <param name="Role">"leader", "candidate" or "follower".</param>
 /// <param name="LogSyncs">How often the node has synced its log.</param>
-/// <param name="StateHash">Equal on all nodes at the same applied index.</param>
-/// <param name="Messages">The waiting messages of all topics.</param>
+/// <param name="StateHash">The hash of the state machine. Nodes with the same applied index have the same hash.</param>
+/// <param name="Messages">The number of waiting messages in all topics.</param>
 internal sealed record NodeView(
     int Port,
     int Pid,
@@ -29,7 +29,7 @@ internal sealed record NodeView(
 
     public bool Leads => Role == "leader";
 
-    /// <summary>Requests the report of a node; null if the node does not respond.</summary>
+    /// <summary>Requests the status of a node. Returns null if the node does not respond.</summary>
     public static NodeView? Ask(int port)
     {
         try

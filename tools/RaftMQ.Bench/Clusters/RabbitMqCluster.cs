@@ -82,7 +82,7 @@ internal sealed class RabbitMqCluster : IBrokerCluster
     private bool AllListen() =>
         !AmqpPorts.Except(IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(end => end.Port)).Any();
 
-    /// <returns>The leader, or -1 if there is none or a replica is behind.</returns>
+    /// <returns>The index of the leader, or -1 if there is no leader or a replica is behind.</returns>
     private int AskForLeader()
     {
         using ChildProcess status = _programs.Start(

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// Starts the programs of an installed RabbitMQ. They listen on loopback only. They have their own port mapper (epmd) and cookie,
-/// so they never meet another RabbitMQ of this machine.
+/// Starts the programs of an installed RabbitMQ. The programs listen on loopback only. They have their own port mapper (epmd) and
+/// Erlang cookie, so they never connect to another RabbitMQ on this machine.
 /// </summary>
 /// <param name="server">The path of rabbitmq-server.</param>
 /// <param name="home">The home folder of the programs.</param>
@@ -25,7 +25,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
         }
     }
 
-    /// <summary>Starts a program that is beside rabbitmq-server or on the PATH.</summary>
+    /// <summary>Starts a program from the folder of rabbitmq-server or from the PATH.</summary>
     public ChildProcess Start(string name, string[] arguments, Dictionary<string, string>? variables = null)
     {
         string program = _folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists)
@@ -48,8 +48,8 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
     public ChildProcess StartNode(string name, string folder, int distributionPort) =>
         Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
         {
-            // With this variable the script becomes the Erlang VM, so both have the same process id. The arguments above are
-            // those that the script adds without the variable.
+            // With this variable, the script replaces itself with the Erlang VM, so the process id stays the same. The script
+            // then omits its usual VM arguments, so they are passed above.
             ["RABBITMQ_ALLOW_INPUT"] = "true",
             ["RABBITMQ_NODENAME"] = name,
             ["RABBITMQ_DIST_PORT"] = $"{distributionPort}",

@@ -4,8 +4,9 @@ using System.Net.Sockets;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// Loopback ports that the system has chosen. They are held until the nodes need them. The system prefers odd ports for listeners
-/// and even ports for outgoing connections. So a restarted node finds its port free.
+/// Free loopback ports that the operating system has chosen. The ports stay reserved until this object is disposed. The system
+/// prefers odd ports for listeners and even ports for outgoing connections. So an outgoing connection does not occupy the port of
+/// a node while the node restarts.
 /// </summary>
 internal sealed class ReservedPorts : IDisposable
 {

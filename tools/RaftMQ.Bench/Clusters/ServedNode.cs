@@ -9,7 +9,7 @@ namespace RaftMQ.Bench.Clusters;
 /// <param name="configuration">The path of the configuration file.</param>
 internal sealed class ServedNode(string program, int id, int port, string configuration, string dataFolder)
 {
-    /// <summary>A graceful shutdown takes at most about five seconds. This timeout leaves a margin.</summary>
+    /// <summary>The timeout for a graceful shutdown, which normally takes at most about five seconds.</summary>
     private static readonly TimeSpan OrderlyEnd = TimeSpan.FromSeconds(15);
 
     private ChildProcess? _process;
@@ -27,15 +27,15 @@ internal sealed class ServedNode(string program, int id, int port, string config
 
     public string LastLines => _process?.LastLines ?? "";
 
-    /// <summary>The last lines of output that contain one of the words.</summary>
+    /// <summary>Returns the recent output lines that contain at least one of the words.</summary>
     public IEnumerable<string> LinesAbout(params string[] words) =>
         LastLines.Split('\n').Where(line => words.Any(word => line.Contains(word, StringComparison.Ordinal)));
 
     /// <summary>Starts the node with the data in its folder.</summary>
     public void Start()
     {
-        // A supervised node ends when its standard input closes, so it never outlives this process. The executable starts faster
-        // than `dotnet raftmq.dll`.
+        // A supervised node exits when its standard input closes, so the node never outlives this process. The native executable
+        // is used because it starts faster than `dotnet raftmq.dll`.
         _process = Interruption.Undo(() => new ChildProcess(program, ["serve", "--config", configuration, "--supervised"]));
     }
 

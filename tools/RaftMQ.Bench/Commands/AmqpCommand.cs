@@ -11,7 +11,7 @@ internal static class AmqpCommand
 {
     private const int TlsConnections = 64;
 
-    /// <summary>The throughput measurements, by their names in <c>--only</c>.</summary>
+    /// <summary>The throughput measurements. The keys are the names that <c>--only</c> accepts.</summary>
     private static readonly Dictionary<string, AmqpThroughput> Counted = new()
     {
         ["publish"] = AmqpThroughput.Publish(100),
@@ -96,7 +96,8 @@ internal static class AmqpCommand
             return messages;
         });
 
-    /// <returns>The messages per second of many connections that share the window.</returns>
+    /// <summary>Publishes on many connections. The limit of unconfirmed messages is divided among the connections.</summary>
+    /// <returns>The total number of messages per second.</returns>
     private static async Task<double> PublishWithManyAsync(Cluster cluster, string? password, TimeSpan duration)
     {
         int port = LeaderPort(cluster);
@@ -123,7 +124,7 @@ internal static class AmqpCommand
     private static int LeaderPort(Cluster cluster) =>
         cluster.AmqpPorts[cluster.Ports.ToList().IndexOf(cluster.Leader().Port)];
 
-    /// <summary>The processor time of all nodes and of this process, and the length of the log.</summary>
+    /// <summary>Returns the processor time of all nodes, the processor time of this process, and the commit index.</summary>
     private static (TimeSpan Nodes, TimeSpan Own, double Entries) Usage(RaftMqCluster cluster) =>
         (ProcessorTime.Of(cluster.ProcessIds), Environment.CpuUsage.TotalTime, cluster.CommitIndex);
 }

@@ -128,7 +128,7 @@ internal static class BacklogCommand
         }
     }
 
-    /// <summary>The measured value, with a remark if the measurement had fewer messages than the target assumes.</summary>
+    /// <summary>Formats the highest RSS. Adds a remark if the measurement used fewer messages than the target assumes.</summary>
     private static string Found(long highest, int messages, int aimed) =>
         messages < aimed ? $"{Report.Mb(highest)}, with {messages:#,0} messages; the aim is for {aimed:#,0}" : Report.Mb(highest);
 }

@@ -9,14 +9,14 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>catch-up</c>: measures how fast a follower catches up after an absence, compared with the speed of its disk.
+/// <c>catch-up</c>: measures how fast a follower catches up after it was down, compared with the write speed of its disk.
 /// </summary>
 internal static class CatchUpCommand
 {
     private const int Nodes = 3;
     private const int Megabyte = 1_000_000;
 
-    /// <summary>Disk bytes per byte of payload, including the log and temporary copies.</summary>
+    /// <summary>The estimated disk space per byte of payload, including the log and temporary copies.</summary>
     private const double DiskShare = 2.5;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(30);
@@ -73,7 +73,7 @@ internal static class CatchUpCommand
         TimeSpan caughtUp = CatchUp(nodes, follower, filled.Published, ref ready);
         TimeSpan after = SequentialWrite.Measure(folder, bytes);
 
-        // The faster of two attempts, because other work may disturb one of them.
+        // Use the faster of the two sequential writes, because other programs may have slowed one of them down.
         TimeSpan sequential = before < after ? before : after;
         report.Add(
             "sequential write and fdatasync",

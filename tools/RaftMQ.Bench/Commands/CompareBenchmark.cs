@@ -6,8 +6,8 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>The steps of <c>compare</c>. They are the same for each broker.</summary>
-/// <param name="data">Where the folders of the clusters are created.</param>
+/// <summary>The measurements of the command <c>compare</c>. They are the same for each broker.</summary>
+/// <param name="data">The parent of the clusters' data folders.</param>
 /// <param name="duration">The length of each load and of its warm-up.</param>
 /// <param name="kills">How often the leader is killed.</param>
 /// <param name="backlog">The size of the backlog, in messages.</param>
@@ -17,13 +17,16 @@ internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeS
 
     private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(30);
 
-    /// <summary>In this time both brokers finish the work that follows a start.</summary>
+    /// <summary>The wait before idle processor time is measured. Both brokers finish their start-up work in this time.</summary>
     private TimeSpan Settling => 12 * duration;
 
-    /// <summary>The time without load before memory is read.</summary>
+    /// <summary>The time without load before the memory use is measured.</summary>
     public TimeSpan Rest => 2 * duration;
 
-    /// <summary>Fills one column. Memory is measured on a new cluster, so that earlier load has no effect.</summary>
+    /// <summary>
+    /// Measures one broker, and fills its column of the table. Memory is measured on a new cluster, so that the earlier load has
+    /// no effect.
+    /// </summary>
     public async Task MeasureAsync(ComparedBroker broker)
     {
         table.SelectColumn(broker.Name);
@@ -41,13 +44,13 @@ internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeS
     }
 
     /// <summary>
-    /// The latency of a virtual machine changes by a factor of three within minutes. So both clusters run at the same time, and
-    /// get the load in turn.
+    /// Measures the publish latency of both brokers. On a virtual machine, latency changes by a factor of three within minutes.
+    /// So both clusters run at the same time, and the load alternates between them.
     /// </summary>
     public Task CompareLatencyAsync(ComparedBroker ours, ComparedBroker theirs) =>
         WithClusterAsync(ours, first => WithClusterAsync(theirs, async second =>
         {
-            // Asking RabbitMQ for its leader starts a process, which would disturb a round.
+            // Find the leaders only once. Asking RabbitMQ for its leader starts a process, which would disturb the measurement.
             int[] leaders = [first.WaitForLeader(), second.WaitForLeader()];
             AmqpMeasures[] measures = [new(first), new(second)];
             await ShowAsync("warming up", () => measures[0].LatencyAsync(leaders[0], duration));

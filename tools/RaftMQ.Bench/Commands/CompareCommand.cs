@@ -8,7 +8,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>compare</c>: RaftMQ and RabbitMQ under the same load, as one table.</summary>
+/// <summary><c>compare</c>: measures RaftMQ and RabbitMQ under the same load, and prints the results as one table.</summary>
 internal static class CompareCommand
 {
     public static Command Build()

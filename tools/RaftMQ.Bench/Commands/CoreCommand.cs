@@ -5,7 +5,9 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>core</c>: measures proposals per second and their allocations, with three Raft cores in one thread.</summary>
+/// <summary>
+/// <c>core</c>: measures proposals per second and allocated bytes per proposal, with three Raft cores in one thread.
+/// </summary>
 internal static class CoreCommand
 {
     private const int PayloadBytes = 100;
@@ -29,7 +31,8 @@ internal static class CoreCommand
     {
         var trio = new CoreTrio();
 
-        // All proposals share one payload. In a server the request allocates it, so its cost is reported separately.
+        // All proposals share one payload. In a real server each request allocates its own payload, so the report shows the size
+        // of that allocation in a separate row.
         byte[] payload = new byte[PayloadBytes];
         Run(trio, payload, batch, TimeSpan.FromSeconds(2));
         long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();

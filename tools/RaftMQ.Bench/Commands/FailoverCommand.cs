@@ -16,7 +16,9 @@ internal static class FailoverCommand
 {
     private const string Topic = "failover";
 
-    /// <summary>A round ends when this many writes were acknowledged after the kill and all nodes are back.</summary>
+    /// <summary>
+    /// A round ends when this many writes have been acknowledged after the kill, and all nodes are running again.
+    /// </summary>
     private const int WritesAfterKill = 200;
 
     private enum Way
@@ -213,7 +215,8 @@ internal static class FailoverCommand
     }
 
     /// <summary>
-    /// A cluster of three survives one failure at a time. So the next kill waits until the restarted node has caught up.
+    /// Waits until the restarted node has caught up. The next kill must not come earlier, because a cluster of three nodes
+    /// survives only one failure at a time.
     /// </summary>
     private static void WaitUntilCaughtUp(Cluster cluster)
     {
@@ -238,7 +241,7 @@ internal static class FailoverCommand
         }
     }
 
-    /// <summary>Before the messages are counted, all nodes must have the same applied index and state hash.</summary>
+    /// <summary>Waits until all nodes have the same applied index and state hash, so that the messages can be counted.</summary>
     private static void WaitUntilEqual(Cluster cluster) =>
         cluster.WaitUntil(
             views =>

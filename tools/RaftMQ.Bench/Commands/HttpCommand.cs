@@ -24,7 +24,7 @@ internal static class HttpCommand
         Any,
     }
 
-    /// <summary>Requests are not counted during this time, while the connections are being opened.</summary>
+    /// <summary>The time that is allowed for opening the connections. Requests are not counted during this time.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(0.5);
 
     public static Command Build()
@@ -129,7 +129,7 @@ internal static class HttpCommand
         report.Row("", "closed loop: each connection sends its next request when it has its answer");
     }
 
-    /// <summary>Reports the messages per sync of the leader, including the warm-up.</summary>
+    /// <summary>Reports how many messages one log sync of the leader makes durable. The figure includes the warm-up.</summary>
     private static void AddGroupCommit(Report report, NodeView before, NodeView after, TimeSpan duration)
     {
         if (after.Pid != before.Pid)

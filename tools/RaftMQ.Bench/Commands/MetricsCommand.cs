@@ -7,7 +7,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>metrics</c>: the processor time that metrics add to a publish, and the duration of a scrape.</summary>
+/// <summary><c>metrics</c>: measures the processor time that metrics add to a publish, and the duration of a scrape.</summary>
 internal static class MetricsCommand
 {
     private const string Switch = "RAFTMQ_METRICS_ENABLED";
@@ -43,11 +43,11 @@ internal static class MetricsCommand
             {
                 using NodeSet off = Start(arguments.GetRequiredValue(server), folder, hasMetrics: false);
 
-                // The JIT needs many seconds under load to optimise the code. It optimises the code of a scrape after 30 calls.
+                // Warm up. The JIT needs many seconds under load, and optimises the code for a scrape only after 30 calls.
                 int clients = arguments.GetValue(connections);
                 MeasureScraped(off, on, clients, TimeSpan.FromSeconds(arguments.GetValue(warmUp)), WarmUpScrapes);
 
-                // One scrape in each pair is a higher rate than usual in production.
+                // Each node is scraped once per measurement. That is more often than is usual in production.
                 var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
                 PairedCpu.Compare(
                     report, arguments.GetValue(pairs), _ => MeasureScraped(off, on, clients, duration, scrapes: 1), AimPercent);
@@ -62,14 +62,17 @@ internal static class MetricsCommand
 
     private static NodeSet Start(string server, BenchmarkFolder folder, bool hasMetrics)
     {
-        // The nodes inherit the variable.
+        // The node processes inherit this environment variable.
         Environment.SetEnvironmentVariable(Switch, hasMetrics ? "true" : "false");
         var nodes = NodeSet.Start(server, 3, Path.Combine(folder.Path, hasMetrics ? "on" : "off"));
         PairedCpu.CreateQueue(nodes, NodeLoad.Topic);
         return nodes;
     }
 
-    /// <summary>Measures one pair. During the first half, scrapes each node that has metrics.</summary>
+    /// <summary>
+    /// Measures the processor time per message without and with metrics. During the first half of the measurement, scrapes each
+    /// node of the cluster that has metrics.
+    /// </summary>
     private static (double, double) MeasureScraped(NodeSet off, NodeSet on, int connections, TimeSpan duration, int scrapes)
     {
         var scraper = Task.Run(async () =>

@@ -7,7 +7,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>neighbours</c>: the latency of a publisher while another virtual host overloads the cluster.</summary>
+/// <summary><c>neighbours</c>: measures the latency of a publisher while another virtual host overloads the cluster.</summary>
 internal static class NeighboursCommand
 {
     private const int AimMs = 250;
@@ -61,7 +61,7 @@ internal static class NeighboursCommand
             client.Publish("neighbour", 1);
         }
 
-        // A new process compiles its hot methods again, which takes a core for several seconds.
+        // Warm up. The JIT of a new process recompiles the hot methods, which occupies a core for several seconds.
         await PublishDuringAsync(nodes, () => Task.Delay(WarmUp));
         LatencyHistogram quiet = await PublishDuringAsync(nodes, () => Task.Delay(Baseline));
         LatencyHistogram latency = await PublishDuringAsync(nodes, async () =>
@@ -97,7 +97,8 @@ internal static class NeighboursCommand
     }
 
     /// <summary>
-    /// Latency is measured from the scheduled time of a publish, so a stall counts for each publish that it delays.
+    /// Publishes at a fixed rate until the token is cancelled. Latency is measured from the scheduled time of each publish, so a
+    /// stall of the server shows in every publish that the stall delays.
     /// </summary>
     private static LatencyHistogram Publish(int port, CancellationToken end)
     {

@@ -5,13 +5,13 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>The load that several commands share, with its progress line and its rows in the report.</summary>
+/// <summary>Generates and reports the publish load that several commands use.</summary>
 internal static class NodeLoad
 {
     /// <summary>The topic for all messages.</summary>
     public const string Topic = "bench";
 
-    /// <summary>Sends all traffic and shows the progress.</summary>
+    /// <summary>Runs the traffic to its end, and shows a progress line meanwhile.</summary>
     public static TrafficResult Run(Traffic traffic, string doing, long messages)
     {
         using var progress = new Progress(doing, messages, () => traffic.Published);

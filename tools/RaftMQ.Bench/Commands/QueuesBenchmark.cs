@@ -19,11 +19,12 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
     private const int LongMs = 3_600_000;
 
     /// <summary>
-    /// Only a few connections send requests during a bulk operation, so that CPU time is left for the operation.
+    /// The number of connections that send normal requests during a bulk operation. The number is small, so that processor time
+    /// is left for the operation.
     /// </summary>
     private const int LiveConnections = 4;
 
-    /// <summary>A backlog or many queues may reduce the throughput by at most this factor (engine.md).</summary>
+    /// <summary>The maximum factor by which a backlog or many queues may reduce the throughput (engine.md).</summary>
     private const double MaxSlowdown = 1.2;
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(50);
@@ -32,12 +33,12 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
 
     private double _perSecond;
 
-    /// <summary>Measures each kind of request, with one message and with 100.</summary>
+    /// <summary>Measures each kind of request, with one message and with 100 messages per request.</summary>
     public void MeasureRequests()
     {
         Create(Live);
 
-        // The nodes compile their code during the first seconds.
+        // Warm up: the JIT compiles the code of the nodes during the first seconds.
         Run((client, _, _) => Work(client, Live, 1));
         foreach (int size in (int[])[1, BatchSize])
         {
@@ -84,7 +85,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         Compare($"work, {many} are held", "held", Run((client, _, _) => Work(client, Large, 1)), isFirst: false);
     }
 
-    /// <summary>Measures live traffic during bulk operations on a million messages.</summary>
+    /// <summary>Measures the latency of normal requests during bulk operations on a large backlog, such as a purge.</summary>
     public void MeasureLargeChanges()
     {
         using var live = new QueueLoad(port, LiveConnections, (client, _, _) => Work(client, Live, 1));
@@ -179,7 +180,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
     private void Fill(string queue) =>
         All(messages / QueueClient.LargestBatch, (client, _) => client.Publish(queue, QueueClient.LargestBatch));
 
-    /// <summary>Repeats an action on eight connections, <paramref name="times"/> in total.</summary>
+    /// <summary>Executes an action <paramref name="times"/> times in total, spread over eight connections.</summary>
     private void All(int times, Action<QueueClient, int> action) => QueueLoad.Repeat(port, connections: 8, times, action);
 
     private LoadResult Run(QueueStep step)
@@ -217,7 +218,7 @@ internal sealed class QueuesBenchmark(Report report, int port, int connections, 
         change();
         TimeSpan took = Stopwatch.GetElapsedTime(began);
 
-        // The background work of the operation may cause latency a little later.
+        // Measure one more second, because background work of the operation may delay requests after the operation has ended.
         Thread.Sleep(TimeSpan.FromSeconds(1));
         LoadResult during = live.Take();
         report.Add(name, $"{key}Seconds", took.TotalSeconds, "s", "0.00");

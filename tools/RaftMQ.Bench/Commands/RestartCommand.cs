@@ -16,7 +16,7 @@ internal static class RestartCommand
 {
     private const int Million = 1_000_000;
 
-    /// <summary>The disk overhead per message if no space is freed.</summary>
+    /// <summary>The estimated disk overhead per message in bytes, if the node never frees disk space.</summary>
     private const int DiskBytesBeside = 400;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
@@ -140,7 +140,7 @@ internal static class RestartCommand
         report.Record(key, times.Max().TotalSeconds);
     }
 
-    /// <summary>Returns the time from the start of the node until the condition holds.</summary>
+    /// <summary>Waits until the condition is true, and returns the time since the start of the node.</summary>
     private static TimeSpan WaitUntil(ServedNode node, long began, Func<bool> condition)
     {
         while (!condition())
@@ -157,7 +157,8 @@ internal static class RestartCommand
     }
 
     /// <summary>
-    /// Whether a GET succeeds. GET /topic is a linearizable read, so it needs a leader and a node that has caught up.
+    /// Whether a GET request succeeds. GET /topic is a linearizable read, so it succeeds only when there is a leader and the node
+    /// has caught up.
     /// </summary>
     private static bool HasResponse(int port, string target)
     {
@@ -172,8 +173,9 @@ internal static class RestartCommand
         }
     }
 
+    /// <summary>One of the two cases that the command measures.</summary>
     /// <param name="Key">The name in the JSON output and in folder names.</param>
-    /// <param name="Name">Says in the report what happens to the messages.</param>
+    /// <param name="Name">The description of the case in the report.</param>
     /// <param name="Plan">The load before the first kill.</param>
     /// <param name="Aim">The target for the start-up time.</param>
     private sealed record RestartPart(string Key, string Name, TrafficPlan Plan, TimeSpan Aim);

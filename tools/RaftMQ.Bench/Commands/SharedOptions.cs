@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary>Options of more than one command.</summary>
+/// <summary>The command-line options that several commands use.</summary>
 internal static class SharedOptions
 {
     public static Option<int> Nodes() => Bounded("--nodes", "How many nodes the cluster has.", 3, 1, 9);
@@ -43,7 +43,7 @@ internal static class SharedOptions
 
     public static Option<string?> Json() => new("--json") { Description = "Write the figures to this file, too." };
 
-    /// <summary>A number within bounds. The error message names both bounds.</summary>
+    /// <summary>Creates an integer option with a minimum and a maximum. The error message names both bounds.</summary>
     public static Option<int> Bounded(string name, string description, int usual, int min, int max)
     {
         var option = new Option<int>(name)

@@ -9,8 +9,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>start</c>: measures the time from the start of a process to its first response, in turn for a node (<c>GET /status</c>) and
-/// for an empty ASP.NET Core app. Also measures when the single node becomes leader.
+/// <c>start</c>: measures the time from the start of a process to its first response. The command alternates between a single
+/// node (<c>GET /status</c>) and an empty ASP.NET Core app. It also measures the time until the node becomes leader.
 /// </summary>
 internal static class StartCommand
 {
@@ -83,7 +83,7 @@ internal static class StartCommand
                 }));
         long began = Stopwatch.GetTimestamp();
 
-        // Starts the executable, as for the empty app. `dotnet raftmq.dll` would take longer.
+        // Start the native executable, because the empty app is started in the same way. `dotnet raftmq.dll` would take longer.
         using ChildProcess node = Interruption.Undo(() =>
             new ChildProcess(Path.ChangeExtension(server, null), ["serve", "--config", configuration]));
         responses.Record(began, WaitUntil(node, () => Responds(port)));

@@ -7,12 +7,16 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>steady</c>: checks that the data folders stay small while gigabytes pass through a small backlog.</summary>
+/// <summary>
+/// <c>steady</c>: checks that the data folders stay small while gigabytes of messages pass through a nearly empty queue.
+/// </summary>
 internal static class SteadyCommand
 {
     private const long AimBytes = 300_000_000;
 
-    /// <summary>The target assumes a nearly empty queue, and is not checked with a larger backlog than this.</summary>
+    /// <summary>
+    /// The maximum backlog, in MB, for which <see cref="AimBytes"/> is checked. That target assumes a nearly empty queue.
+    /// </summary>
     private const int MaxMegabytesOfAim = 10;
 
     private const int Megabyte = 1_000_000;
@@ -43,7 +47,7 @@ internal static class SteadyCommand
                 arguments.GetValue(connections));
             using BenchmarkFolder folder = Interruption.Undo(() => new BenchmarkFolder(arguments.GetRequiredValue(data)));
 
-            // In the worst case no disk space is freed.
+            // Require space for the worst case, in which the nodes never free disk space.
             FolderSize.RequireSpace(
                 folder.Path,
                 (double)arguments.GetValue(nodes) * 1.5 * (AimBytes + ((run.Messages + run.Waiting) * run.MessageBytes)));

@@ -6,7 +6,7 @@ using RaftMQ.Bench.Reports;
 
 namespace RaftMQ.Bench.Commands;
 
-/// <summary><c>streams</c>: the processor time that open event streams add to a publish.</summary>
+/// <summary><c>streams</c>: measures the processor time that open event streams add to a publish.</summary>
 internal static class StreamsCommand
 {
     private const int Streams = 10;
@@ -35,8 +35,8 @@ internal static class StreamsCommand
             using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));
             using NodeSet second = Start(program, Path.Combine(folder.Path, "second"), arguments.GetValue(queues));
 
-            // The runtime optimises a method after 30 calls, and a node takes one sample a second. So both clusters have streams
-            // during the whole warm-up.
+            // The JIT optimises a method only after 30 calls, and a node collects the data for its streams only once a second. So
+            // both clusters have open streams during the whole warm-up.
             var round = TimeSpan.FromSeconds((double)arguments.GetValue(warmUp) / WarmUpRounds);
             for (int i = 0; i < WarmUpRounds; i++)
             {
@@ -44,7 +44,7 @@ internal static class StreamsCommand
                 MeasureWithStreams(new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), round), first, second);
             }
 
-            // The streams go to each cluster in turn, so a difference between the two cancels out.
+            // The clusters take turns to have the streams, so that a difference in speed between the clusters cancels out.
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
             var cpu = new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), duration);
             PairedCpu.Compare(
@@ -70,7 +70,10 @@ internal static class StreamsCommand
         return nodes;
     }
 
-    /// <summary>Opens streams on every node, so every node takes samples. This is the most expensive case.</summary>
+    /// <summary>
+    /// Measures the processor time per message without and with streams. Streams are opened on every node of
+    /// <paramref name="with"/>, which is the most expensive case.
+    /// </summary>
     private static (double, double) MeasureWithStreams(PairedCpu cpu, NodeSet without, NodeSet with)
     {
         using var listeners = new EventListeners(with.Cluster.Ports, Streams, NodeLoad.Topic);

@@ -6,8 +6,8 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>--tls</c>: the same load on a cluster with clear text and on one with TLS on all ports. With TLS, the clients log in with a
-/// password.
+/// <c>--tls</c>: compares the throughput of two clusters under the same load. One cluster uses clear text. The other cluster uses
+/// TLS on all ports, and its clients log in with a password.
 /// </summary>
 /// <param name="server">The path of raftmq.dll.</param>
 /// <param name="nodes">The number of nodes in each cluster.</param>
@@ -21,8 +21,8 @@ internal sealed class TlsComparison(string server, int nodes, string folder)
     private const int Pairs = 11;
 
     /// <summary>
-    /// Measures the two clusters in turn, and reports the medians. One long measurement of each cluster would mostly show how the
-    /// speed of a shared machine has changed in between.
+    /// Alternates between short measurements of the two clusters, and reports the medians. The speed of a shared machine changes
+    /// over time, so one long measurement of each cluster would mostly show that change.
     /// </summary>
     /// <param name="warmUp">The duration of the load on each cluster before the first pair of measurements.</param>
     /// <param name="duration">The length of each measurement.</param>

@@ -7,12 +7,12 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// The stock client of RabbitMQ, used as its documentation says: one connection, one channel, persistent messages, a confirm for
-/// each.
+/// The stock client of RabbitMQ, used as its documentation recommends: one connection, one channel, persistent messages, and a
+/// confirm for each message.
 /// </summary>
 internal sealed class AmqpClient : IAsyncDisposable
 {
-    /// <summary>How long to wait for the server after the end of a load.</summary>
+    /// <summary>The timeout for the remaining responses of the server, counted from the planned end of a load.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private static readonly BasicProperties Persistent = new() { Persistent = true };
@@ -29,7 +29,9 @@ internal sealed class AmqpClient : IAsyncDisposable
 
     /// <summary>Connects to a server of this machine, and declares a replicated queue.</summary>
     /// <param name="port">The AMQP port.</param>
-    /// <param name="login">The user for a port with TLS; null for clear text and the user guest.</param>
+    /// <param name="login">
+    /// The user and password for a port with TLS. With null, the client uses clear text and logs in as guest.
+    /// </param>
     public static async Task<AmqpClient> ConnectAsync(int port, string queue, (string User, string Password)? login = null)
     {
         var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = port, AutomaticRecoveryEnabled = false };

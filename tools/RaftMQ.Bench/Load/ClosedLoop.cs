@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>What a closed loop measured.</summary>
+/// <summary>The result of a load that ran in a closed loop.</summary>
 /// <param name="Connections">The number of requests in flight.</param>
 /// <param name="Seconds">The duration of the measurement.</param>
 /// <param name="Latency">The latencies of the requests that got the expected status.</param>
@@ -20,8 +20,8 @@ internal sealed record LoadResult(
 }
 
 /// <summary>
-/// A closed loop: each connection has a thread, and sends its next request after the last response. So a stalled server gets
-/// fewer requests, and the percentiles miss the requests that were not sent (coordinated omission).
+/// Generates load in a closed loop: each connection has a thread, and sends its next request after the previous response. So a
+/// stalled server gets fewer requests, and the percentiles miss the requests that were not sent (coordinated omission).
 /// </summary>
 internal static class ClosedLoop
 {

@@ -4,28 +4,28 @@ using System.Text.Json;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>The counts after all messages have been popped.</summary>
+/// <summary>The result of comparing the published messages with the messages that were popped afterwards.</summary>
 internal sealed record Account(long Sent, long Acknowledged, long Refused, long Unknown)
 {
-    /// <summary>Acknowledged and never popped. Must be 0.</summary>
+    /// <summary>The number of messages that were acknowledged but never popped. Must be 0.</summary>
     public long Lost { get; init; }
 
-    /// <summary>Popped more than once. Must be 0.</summary>
+    /// <summary>The number of messages that were popped more than once. Must be 0.</summary>
     public long Twice { get; init; }
 
-    /// <summary>Definitely refused, but popped. Must be 0.</summary>
+    /// <summary>The number of messages that were popped although their publish was definitely refused. Must be 0.</summary>
     public long RefusedButStored { get; init; }
 
-    /// <summary>Popped, and never sent. Must be 0.</summary>
+    /// <summary>The number of popped messages that no writer has sent. Must be 0.</summary>
     public long Strange { get; init; }
 
-    /// <summary>The outcome of the publish was unknown, and the message was popped. This is allowed.</summary>
+    /// <summary>The number of popped messages whose publish had an unknown outcome. Such messages are allowed.</summary>
     public long UnknownButStored { get; init; }
 
     public bool IsClean => Lost == 0 && Twice == 0 && RefusedButStored == 0 && Strange == 0;
 }
 
-/// <summary>Drains topics over several connections, and compares the messages with the ledgers of the writers.</summary>
+/// <summary>Drains topics over several connections, and compares the popped messages with the records of the writers.</summary>
 internal static class Drain
 {
     private const int Connections = 16;

@@ -63,7 +63,7 @@ internal sealed class HttpConnection : IDisposable
         return ReadResponse();
     }
 
-    /// <summary>The first half of <see cref="Exchange"/>.</summary>
+    /// <summary>Sends a request without waiting for the response.</summary>
     public void Send(ReadOnlySpan<byte> request)
     {
         _tls?.Write(request);
@@ -73,7 +73,7 @@ internal sealed class HttpConnection : IDisposable
         }
     }
 
-    /// <summary>The second half of <see cref="Exchange"/>.</summary>
+    /// <summary>Waits for the response to the request that <see cref="Send"/> has sent.</summary>
     public ParsedResponse ReadResponse()
     {
         _end = 0;

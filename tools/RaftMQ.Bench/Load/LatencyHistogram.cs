@@ -4,8 +4,8 @@ using System.Numerics;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// Counts latencies in buckets that are at most 1 % wide (128 for each power of two of nanoseconds). So memory is bounded and
-/// percentiles are exact enough. One thread records. Another thread may merge the histogram after the recording has ended.
+/// A histogram of latencies with a fixed memory size. Each power of two of nanoseconds has 128 buckets, so the error of a
+/// percentile is at most 1 %. Only one thread may record. Another thread may merge the histogram after the recording has ended.
 /// </summary>
 internal sealed class LatencyHistogram
 {

@@ -5,7 +5,7 @@ using RabbitMQ.Client.Exceptions;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>A program in a virtual host of its own that asks for far more work or memory than a cluster has.</summary>
+/// <summary>A client that tries to overload the cluster from its own virtual host, with too much work or memory use.</summary>
 internal sealed class NoisyTenant
 {
     private const string VirtualHost = "noisy";
@@ -32,7 +32,7 @@ internal sealed class NoisyTenant
         client.Send(HttpConnection.Request("PUT", $"/v1/vhosts/{VirtualHost}", "{}"));
     }
 
-    /// <summary>The loads by name. Each load returns a description of what it has achieved.</summary>
+    /// <summary>The kinds of overload, by name. Each function runs the load and returns a description for the report.</summary>
     public static IReadOnlyDictionary<string, Func<NoisyTenant, Task<string>>> Loads { get; } =
         new OrderedDictionary<string, Func<NoisyTenant, Task<string>>>
         {
@@ -42,7 +42,7 @@ internal sealed class NoisyTenant
             ["headers"] = tenant => tenant.CompareHeadersAsync(),
         };
 
-    /// <summary>Publishes 1,000 messages per request to 4,000 queues.</summary>
+    /// <summary>Publishes to a fanout exchange with 4,000 queues. Each request has 1,000 messages.</summary>
     private async Task<string> FanOutAsync()
     {
         await using IConnection connection = await _factory.CreateConnectionAsync();
@@ -70,7 +70,7 @@ internal sealed class NoisyTenant
         return $"{node.RootElement.GetProperty("messages").GetInt64():N0} messages in the cluster";
     }
 
-    /// <summary>Twenty connections declare queues until they are refused.</summary>
+    /// <summary>Declares queues on twenty connections until the broker refuses the declarations.</summary>
     private async Task<string> LeakQueuesAsync()
     {
         int[] declared = await Task.WhenAll(Enumerable.Range(0, 20).Select(async part =>
@@ -98,7 +98,9 @@ internal sealed class NoisyTenant
         return $"{declared.Sum():N0} queues";
     }
 
-    /// <summary>Publishes 200 messages per request to 200 bindings with 1,500 arguments each.</summary>
+    /// <summary>
+    /// Publishes to a headers exchange that has up to 200 bindings with 1,500 arguments each. Each request has 200 messages.
+    /// </summary>
     private async Task<string> CompareHeadersAsync()
     {
         await using IConnection connection = await _factory.CreateConnectionAsync();

@@ -29,14 +29,14 @@ internal sealed class QueueClient(int port) : IDisposable
         Send(_publish.Request);
     }
 
-    /// <summary>Publishes messages of 100 bytes that nobody can receive before the delay is over.</summary>
+    /// <summary>Publishes delayed messages of 100 bytes with one request.</summary>
     public void PublishDelayed(string queue, int messages, long delayMs) => Send(PublishRequest(queue, messages, delayMs));
 
     /// <summary>Publishes a message of 100 bytes with an idempotency key.</summary>
     public void PublishWithKey(string queue, string key) =>
         Send(HttpConnection.Request("POST", $"/v1/queues/{queue}/messages", $$"""{"body":"{{Body}}"}""", key));
 
-    /// <summary>Receives messages. Their receipts are valid until the next call.</summary>
+    /// <summary>Receives messages, and returns their receipts. The next call reuses the returned list.</summary>
     public IReadOnlyList<string> Receive(string queue, int messages, int visibilityTimeoutMs = 60_000)
     {
         ReadOnlyMemory<byte> response = Send(HttpConnection.Request(
@@ -53,7 +53,7 @@ internal sealed class QueueClient(int port) : IDisposable
         return _receipts;
     }
 
-    /// <summary>Removes messages that were received.</summary>
+    /// <summary>Accepts received messages, which removes them from the queue.</summary>
     public void Accept(string queue, IReadOnlyList<string> receipts) =>
         Send(HttpConnection.Request(
             "POST",

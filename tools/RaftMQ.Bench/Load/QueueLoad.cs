@@ -26,7 +26,7 @@ internal sealed class QueueLoad : IDisposable
         Array.ForEach(_threads, thread => thread.Start());
     }
 
-    /// <summary>Executes a step a number of times. The step gets its index, from 0.</summary>
+    /// <summary>Executes a step the given number of times in total. The step gets the index of the execution, from 0.</summary>
     /// <exception cref="BenchFailedException">A step failed.</exception>
     public static LoadResult Repeat(int port, int connections, int times, Action<QueueClient, int> step)
     {
@@ -81,7 +81,7 @@ internal sealed class QueueLoad : IDisposable
         }
         catch (Exception failure)
         {
-            // Take() throws the failure on the thread that waits for the result.
+            // Store the error. Take() throws it on the thread that waits for the result.
             _failure ??= failure.Message;
         }
     }

@@ -6,12 +6,15 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>The ports of this machine that use TLS. The rest of the benchmark knows a node only by its port.</summary>
+/// <summary>
+/// Records which local ports use TLS, and their certificates. So the rest of the benchmark needs only the port of a node to
+/// connect.
+/// </summary>
 internal static class TlsPorts
 {
     private static readonly ConcurrentDictionary<int, SslClientAuthenticationOptions> Options = [];
 
-    /// <summary>From now on, connections to a port use the certificates in a TLS folder.</summary>
+    /// <summary>Registers a port as a TLS port. Later connections to the port use the certificates in the folder.</summary>
     public static void Add(int port, string folder)
     {
         var policy = new X509ChainPolicy
@@ -29,7 +32,7 @@ internal static class TlsPorts
         };
     }
 
-    /// <summary>Performs the handshake; null if the port uses clear text.</summary>
+    /// <summary>Performs the TLS handshake. Returns null if the port uses clear text.</summary>
     public static SslStream? Open(Socket socket, int port)
     {
         if (!Options.TryGetValue(port, out SslClientAuthenticationOptions? options))
@@ -50,7 +53,9 @@ internal static class TlsPorts
         }
     }
 
-    /// <summary>SslStream makes a zero-byte read before each record. This stream saves the system call for that read.</summary>
+    /// <summary>
+    /// A socket stream that skips the system call for a zero-byte read. SslStream makes such a read before each TLS record.
+    /// </summary>
     private sealed class DirectStream(Socket socket) : NetworkStream(socket)
     {
         public override int Read(Span<byte> buffer) => buffer.IsEmpty ? 0 : Socket.Receive(buffer);

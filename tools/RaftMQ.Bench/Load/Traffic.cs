@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>The number of messages to publish, and of connections that publish them.</summary>
+/// <summary>The parameters of <see cref="Traffic"/>: how many messages to publish, and on how many connections.</summary>
 /// <param name="Port">The client port of the node that gets the requests.</param>
 /// <param name="Connections">The number of requests in flight.</param>
 internal sealed record TrafficPlan(int Port, string Topic, long Messages, int MessageBytes, int Connections)
@@ -10,15 +10,20 @@ internal sealed record TrafficPlan(int Port, string Topic, long Messages, int Me
     /// <summary>Whether each connection pops a message after each publish, so that the backlog keeps its size.</summary>
     public bool Pops { get; init; }
 
-    /// <summary>Tells whether a publish overlapped a snapshot; see <see cref="Measures.SnapshotWatch"/>.</summary>
+    /// <summary>
+    /// Returns <see cref="Measures.SnapshotWatch.Epoch"/>. The values before and after a publish show whether the publish
+    /// overlapped a snapshot.
+    /// </summary>
     public Func<int> Epoch { get; init; } = () => 0;
 }
 
 /// <summary>The result of the traffic.</summary>
-/// <param name="Published">Acknowledged publishes.</param>
-/// <param name="Popped">Messages that were popped.</param>
-/// <param name="Unknown">Requests with an unknown outcome. They are not retried, because a retry could cause a duplicate.</param>
-/// <param name="Refused">Definite refusals. Each refused request was retried until it was executed.</param>
+/// <param name="Published">The number of acknowledged publishes.</param>
+/// <param name="Popped">The number of popped messages.</param>
+/// <param name="Unknown">
+/// The number of requests with an unknown outcome. They are not retried, because a retry could cause a duplicate.
+/// </param>
+/// <param name="Refused">The number of definite refusals. Each refused request was retried until it was executed.</param>
 /// <param name="Seconds">The total time.</param>
 /// <param name="Apart">Latencies of publishes while no snapshot was written.</param>
 /// <param name="Beside">Latencies of publishes while a snapshot was written.</param>
@@ -41,7 +46,8 @@ internal sealed record TrafficResult(
 }
 
 /// <summary>
-/// Sends a fixed number of messages in a closed loop, like <see cref="ClosedLoop"/>. If one connection fails, all stop.
+/// Sends a fixed number of messages in a closed loop, like <see cref="ClosedLoop"/>. If one connection fails, all connections
+/// stop.
 /// </summary>
 internal sealed class Traffic(TrafficPlan plan)
 {

@@ -13,7 +13,8 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
     /// <summary>How long a refused request is retried.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    // The text cannot be compressed. All messages of a connection have the same text, so the request is built only once.
+    // The message text is random, so that it does not compress well. All messages of a connection have the same text, so the
+    // request is built only once.
     private readonly byte[] _put = HttpConnection.Request(
         "PUT",
         "/message",
@@ -32,7 +33,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
 
     public long Refused { get; private set; }
 
-    /// <summary>Publishes one message; false if the outcome is unknown.</summary>
+    /// <summary>Publishes one message. Returns false if the outcome is unknown.</summary>
     public bool Publish()
     {
         long started = Stopwatch.GetTimestamp();
@@ -61,7 +62,9 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
 
     public void Dispose() => _connection?.Dispose();
 
-    /// <summary>Returns the status of the response, or 0 if the outcome is unknown. Retries after a temporary refusal.</summary>
+    /// <summary>
+    /// Sends a request, and retries after a temporary refusal. Returns the HTTP status, or 0 if the outcome is unknown.
+    /// </summary>
     private int UntilExecuted(byte[] request)
     {
         long began = Stopwatch.GetTimestamp();

@@ -6,7 +6,7 @@ internal enum WriteOutcome : byte
     /// <summary>The connection broke or the server did not know the outcome. The message may be stored or not.</summary>
     Unknown,
 
-    /// <summary>The message must be popped exactly once.</summary>
+    /// <summary>The publish was acknowledged. The message must be popped exactly once.</summary>
     Acknowledged,
 
     /// <summary>The publish was definitely refused. The message must never be popped.</summary>
@@ -14,7 +14,8 @@ internal enum WriteOutcome : byte
 }
 
 /// <summary>
-/// The messages of one writer, numbered from 0: the outcome of each publish, and how often the message was popped.
+/// The record of one writer's messages, which are numbered from 0. For each message it stores the outcome of the publish, and how
+/// often the message was popped.
 /// </summary>
 internal sealed class WriterLedger(int writer)
 {
@@ -23,7 +24,7 @@ internal sealed class WriterLedger(int writer)
 
     public IReadOnlyList<WriteOutcome> Outcomes => _outcomes;
 
-    /// <summary>The text of the next message. It is unique among all writers.</summary>
+    /// <summary>Adds a message to the record, and returns its text. The text is unique among all writers.</summary>
     public string NextMessage()
     {
         _outcomes.Add(WriteOutcome.Unknown);

@@ -3,14 +3,14 @@ using System.Net.Sockets;
 
 namespace RaftMQ.Bench.Load;
 
-/// <summary>A time without an acknowledged write.</summary>
+/// <summary>A gap between two acknowledged writes.</summary>
 /// <param name="Begin">The start of the gap, relative to the kill. May be negative.</param>
 internal readonly record struct Silence(TimeSpan Begin, TimeSpan Length);
 
 /// <summary>A request that was not acknowledged.</summary>
 /// <param name="At">The timestamp at which the failure was noticed.</param>
-/// <param name="Port">The node that got the request.</param>
-/// <param name="What">The status, or the error of the connection.</param>
+/// <param name="Port">The client port of the node that got the request.</param>
+/// <param name="What">The HTTP status, or a description of the connection error.</param>
 internal readonly record struct Failure(long At, int Port, string What);
 
 /// <summary>
@@ -27,8 +27,8 @@ internal sealed class Writers : IDisposable
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// After this time a writer returns to its own node. If all writers used one node, a pause of that node would look like a
-    /// pause of the cluster.
+    /// The time after which a writer that has switched to another node returns to its original node. Otherwise all writers could
+    /// end up on one node, and a pause of that node would look like a pause of the cluster.
     /// </summary>
     private static readonly TimeSpan AwayFromHome = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromMilliseconds(5);
@@ -45,7 +45,8 @@ internal sealed class Writers : IDisposable
     private volatile bool _stopping;
 
     /// <param name="topics">
-    /// Each topic gets one writer. A topic holds a million messages, and a long measurement sends more.
+    /// The topics, one for each writer. A single topic would not be enough: it holds a million messages, and a long measurement
+    /// sends more.
     /// </param>
     /// <param name="keyed">Whether requests have an idempotency key and are retried.</param>
     /// <param name="pace">The minimum time between two requests of a writer; zero for no rate limit.</param>
@@ -83,7 +84,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The longest gap between acknowledgements that overlaps an interval. The gap may begin before the interval.
+    /// Returns the longest gap between acknowledgements that overlaps the interval from <paramref name="moment"/> to
+    /// <paramref name="until"/>. The gap may begin before the interval.
     /// </summary>
     public Silence LongestSilence(long moment, long until = long.MaxValue)
     {
@@ -106,8 +108,8 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// The requests that failed after a moment. A refused connection does not count: nothing was sent, and the writer uses the
-    /// next node.
+    /// Returns the requests that failed after the given timestamp. A refused connection does not count, because nothing was sent
+    /// and the writer tries the next node.
     /// </summary>
     public IReadOnlyList<Failure> FailuresAfter(long moment)
     {
@@ -117,7 +119,9 @@ internal sealed class Writers : IDisposable
         }
     }
 
-    /// <summary>Stops the writers. With keys, each first waits for the outcome of its open request.</summary>
+    /// <summary>
+    /// Stops the writers. With idempotency keys, each writer first retries its current request until it is acknowledged.
+    /// </summary>
     public void Dispose()
     {
         _stopping = true;
@@ -155,8 +159,9 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// Each writer keeps its offset from the others and skips missed turns. Otherwise all would send at the same moment after a
-    /// delay, and the gaps would look like pauses of the cluster.
+    /// Returns the timestamp of a writer's next request. Each writer keeps its offset from the other writers, and skips the times
+    /// that it has missed. Otherwise all writers would send at the same moment after a delay, and the gaps would look like pauses
+    /// of the cluster.
     /// </summary>
     private static long NextTurn(long turn, long pace)
     {
@@ -206,7 +211,7 @@ internal sealed class Writers : IDisposable
         }
     }
 
-    /// <summary>The connection of a writer, to any node that responds.</summary>
+    /// <summary>The connection of one writer. It switches to the next node when the current node fails.</summary>
     private sealed class Lane(IReadOnlyList<int> ports, int first) : IDisposable
     {
         private readonly int _home = first;
@@ -242,7 +247,7 @@ internal sealed class Writers : IDisposable
                     TurnToNext();
                 }
 
-                // Only 504 means that the outcome is unknown. All other errors are definite refusals.
+                // After 500 and 504 the outcome is unknown. All other errors are definite refusals.
                 WriteOutcome outcome = response.Status switch
                 {
                     200 => WriteOutcome.Acknowledged,

@@ -10,10 +10,10 @@ internal sealed class AmqpMeasures(IBrokerCluster cluster)
     /// <summary>Runs a load on a new connection to the leader.</summary>
     public Task<T> AtLeaderAsync<T>(Func<AmqpClient, Task<T>> measure) => AtNodeAsync(cluster.WaitForLeader(), measure);
 
-    /// <summary>The time from a publish to its confirm, with one message in flight.</summary>
+    /// <summary>Measures the time from a publish to its confirm at the leader, with one message in flight.</summary>
     public Task<LatencyHistogram> LatencyAsync(TimeSpan duration) => LatencyAsync(cluster.WaitForLeader(), duration);
 
-    /// <summary>The time from a publish to its confirm at the given node.</summary>
+    /// <summary>Measures the time from a publish to its confirm at the given node, with one message in flight.</summary>
     public Task<LatencyHistogram> LatencyAsync(int node, TimeSpan duration) => AtNodeAsync(node, async client =>
     {
         await client.PublishAsync(100, 1, duration);
@@ -22,7 +22,7 @@ internal sealed class AmqpMeasures(IBrokerCluster cluster)
         return latency;
     });
 
-    /// <summary>Kills the leader while a client of another node publishes.</summary>
+    /// <summary>Kills the leader repeatedly while a client publishes to a follower.</summary>
     /// <returns>The longest time without a confirm, for each kill.</returns>
     public async Task<LatencyHistogram> FailoverAsync(int kills)
     {

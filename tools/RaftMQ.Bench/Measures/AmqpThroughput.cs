@@ -19,7 +19,8 @@ internal sealed record AmqpThroughput(
         (client, duration) => client.PublishAsync(bytes, InFlight, duration));
 
     /// <summary>
-    /// Warms up by consuming, and fills the queue again. Otherwise compiling takes a fifth of the measured processor time.
+    /// Warms up the code for consuming, and then fills the queue again. Without the warm-up, the JIT would use a fifth of the
+    /// measured processor time.
     /// </summary>
     private static async Task PrepareConsumingAsync(AmqpClient client, TimeSpan duration)
     {

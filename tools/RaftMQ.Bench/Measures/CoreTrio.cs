@@ -9,7 +9,7 @@ namespace RaftMQ.Bench.Measures;
 /// </summary>
 internal sealed class CoreTrio
 {
-    /// <summary>The maximum rounds of messages in a turn. More rounds would mean an endless loop.</summary>
+    /// <summary>The maximum number of message rounds until all cores are idle. More rounds would mean an endless loop.</summary>
     private const int MaxRounds = 100;
 
     private readonly Dictionary<ServerId, Member> _members;
@@ -49,7 +49,9 @@ internal sealed class CoreTrio
 
     public LogIndex CommitIndex => _leader.Core.CommitIndex;
 
-    /// <summary>Proposes commands in one turn, and delivers messages until all cores are idle.</summary>
+    /// <summary>
+    /// Proposes the command <paramref name="count"/> times, and then delivers messages until all cores are idle.
+    /// </summary>
     public void Propose(int count, ReadOnlyMemory<byte> command)
     {
         for (int i = 0; i < count; i++)

@@ -13,7 +13,7 @@ internal static class DiskSync
     private const int WarmUpBlocks = 50;
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
-    /// <summary>Measures with several threads and one file each, like several nodes on one machine.</summary>
+    /// <summary>Measures with several threads that each write their own file, to imitate several nodes on one machine.</summary>
     public static LatencyHistogram MeasureAtOnce(string folder, int writers)
     {
         var each = new LatencyHistogram[writers];

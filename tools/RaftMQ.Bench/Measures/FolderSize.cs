@@ -25,9 +25,9 @@ internal static class FolderSize
         return bytes;
     }
 
-    /// <summary>Refuses a measurement if the disk has too little space.</summary>
+    /// <summary>Throws if the disk has too little free space for a measurement.</summary>
     /// <param name="folder">A folder on the disk to check.</param>
-    /// <param name="bytes">The most space that the measurement may need.</param>
+    /// <param name="bytes">The maximum space that the measurement may need.</param>
     public static void RequireSpace(string folder, double bytes)
     {
         double free = new DriveInfo(folder).AvailableFreeSpace;

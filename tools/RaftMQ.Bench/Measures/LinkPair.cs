@@ -9,7 +9,10 @@ using RaftMQ.Transport;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>Two peer networks in this process, linked over loopback. The second replies to every message of the first.</summary>
+/// <summary>
+/// Two <see cref="PeerNetwork"/> objects in this process, connected over loopback. The far network replies to every message from
+/// the near network.
+/// </summary>
 internal sealed class LinkPair : IAsyncDisposable
 {
     private static readonly TimeSpan LinkTimeout = TimeSpan.FromSeconds(10);

@@ -6,11 +6,12 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Measures how much processor time a feature adds to a publish. A pair is two clusters, one with the feature and one without.
-/// The clusters get the same requests in turn, a few milliseconds each, so both see the same speed of the machine. Each cluster
-/// has load only half of the time, so a cost that arises once a second counts twice.
+/// Measures how much processor time a feature adds to a publish. One cluster runs with the feature and one without; a measurement
+/// of both clusters is called a pair. The load alternates between the clusters every few milliseconds, so changes in the speed of
+/// the machine affect both equally. Each cluster has load only half of the time, so the cost of periodic background work counts
+/// twice.
 /// </summary>
-/// <param name="connections">The number of requests in one turn.</param>
+/// <param name="connections">The number of requests that a cluster gets before the load switches to the other cluster.</param>
 /// <param name="duration">How long each pair is measured.</param>
 internal sealed class PairedCpu(string topic, int connections, TimeSpan duration)
 {
@@ -30,7 +31,7 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         client.Send(HttpConnection.Request("PUT", $"/v1/queues/{topic}", """{"maxMessages":1000,"overflow":"drop-oldest"}"""));
     }
 
-    /// <summary>Measures one pair.</summary>
+    /// <summary>Measures both clusters once.</summary>
     /// <returns>The processor time of all nodes for one message, in microseconds.</returns>
     public (double Without, double With) Measure(NodeSet without, NodeSet with)
     {
@@ -48,9 +49,9 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         return (off.TotalMicroseconds / messages, on.TotalMicroseconds / messages);
     }
 
-    /// <summary>Reports each pair, and the median of their differences.</summary>
+    /// <summary>Measures several pairs. Reports the added processor time of each pair, and the median.</summary>
     /// <param name="measure">Measures the pair with the given number, from 1.</param>
-    /// <param name="aimPercent">The feature should add less processor time than this.</param>
+    /// <param name="aimPercent">The target: the feature should add less than this percentage of processor time.</param>
     public static void Compare(Report report, int pairs, Func<int, (double Without, double With)> measure, double aimPercent)
     {
         var added = new List<double>();

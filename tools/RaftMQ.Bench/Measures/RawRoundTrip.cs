@@ -6,7 +6,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// A raw loopback round trip: 64 bytes between two threads with blocking calls. It is the baseline for the figures of links.
+/// Measures a round trip of 64 bytes over a plain loopback socket, between two threads with blocking calls. The result is the
+/// baseline for the command <c>links</c>.
 /// </summary>
 internal static class RawRoundTrip
 {

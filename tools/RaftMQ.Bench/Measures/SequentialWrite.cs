@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>The highest write speed of the disk: a new file is written sequentially, followed by one fdatasync.</summary>
+/// <summary>Measures the maximum write speed of a disk: writes a new file sequentially, and then calls fdatasync once.</summary>
 internal static class SequentialWrite
 {
     private const int BlockBytes = 1024 * 1024;

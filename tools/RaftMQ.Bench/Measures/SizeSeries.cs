@@ -6,8 +6,8 @@ namespace RaftMQ.Bench.Measures;
 internal sealed record SizeSample(double Seconds, IReadOnlyList<long> Bytes);
 
 /// <summary>
-/// Sizes over time, in bounded memory. When the series is full, neighbouring samples are merged. The higher sizes remain, so no
-/// peak is lost.
+/// A time series of folder sizes with a bounded number of samples. When the series is full, neighbouring samples are merged. A
+/// merged sample keeps the higher size, so no peak is lost.
 /// </summary>
 internal sealed class SizeSeries
 {
@@ -19,7 +19,7 @@ internal sealed class SizeSeries
 
     public IReadOnlyList<SizeSample> Samples => _samples;
 
-    /// <summary>The highest size of any folder from a moment on.</summary>
+    /// <summary>Returns the highest size of any folder at or after the given time.</summary>
     public long HighestFrom(double seconds) =>
         _samples.Where(sample => sample.Seconds >= seconds).SelectMany(sample => sample.Bytes).DefaultIfEmpty().Max();
 
@@ -41,7 +41,7 @@ internal sealed class SizeSeries
         _pending = _every - 1;
     }
 
-    /// <summary>Reduces the series to a number of samples for a plot, and keeps the peaks.</summary>
+    /// <summary>Returns at most <paramref name="max"/> samples for a plot. Merged samples keep the peaks.</summary>
     public IReadOnlyList<SizeSample> Reduced(int max)
     {
         int share = (_samples.Count + max - 1) / max;

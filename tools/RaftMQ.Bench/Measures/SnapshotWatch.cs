@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace RaftMQ.Bench.Measures;
 
 /// <summary>
-/// Detects when a node writes a snapshot, by the temporary file in its folder (Storage/FORMAT.md). Compare the epochs before and
-/// after an operation to see whether it overlapped a snapshot.
+/// Detects when a node writes a snapshot, by watching for the temporary snapshot file (Storage/FORMAT.md). Read
+/// <see cref="Epoch"/> before and after an operation to see whether the operation overlapped a snapshot.
 /// </summary>
 internal sealed class SnapshotWatch : IDisposable
 {
@@ -24,7 +24,10 @@ internal sealed class SnapshotWatch : IDisposable
         _watcher.EnableRaisingEvents = true;
     }
 
-    /// <summary>Odd while a snapshot is being written. Grows by one at the start and at the end of each snapshot.</summary>
+    /// <summary>
+    /// A counter that grows by one at the start and at the end of each snapshot. So the counter is odd while a snapshot is being
+    /// written.
+    /// </summary>
     public int Epoch => Volatile.Read(ref _epoch);
 
     /// <summary>The number of completed snapshots.</summary>
@@ -33,12 +36,14 @@ internal sealed class SnapshotWatch : IDisposable
     /// <summary>The total time spent in writing snapshots.</summary>
     public TimeSpan Writing => Stopwatch.GetElapsedTime(0, Volatile.Read(ref _writing));
 
-    /// <summary>Whether a snapshot was being written at any moment between two epochs, both included.</summary>
+    /// <summary>
+    /// Whether a snapshot was being written at any time from the first reading of <see cref="Epoch"/> to the second.
+    /// </summary>
     public static bool Met(int before, int after) => before != after || before % 2 == 1;
 
     public void Dispose() => _watcher.Dispose();
 
-    // The watcher raises one event at a time.
+    // No lock is needed, because the watcher raises one event at a time.
     private void Begin(string? name)
     {
         if (name == Unfinished && Epoch % 2 == 0)

@@ -5,7 +5,7 @@ using RaftMQ.Bench.Load;
 
 namespace RaftMQ.Bench.Measures;
 
-/// <summary>The time from the start of all nodes to the first confirm from any of them.</summary>
+/// <summary>Measures the time from the start of all nodes until any node confirms a publish.</summary>
 internal sealed class StartUp
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
@@ -18,7 +18,10 @@ internal sealed class StartUp
     private readonly long _began = Stopwatch.GetTimestamp();
     private string _lastError = "none";
 
-    /// <summary>Kills all nodes and starts them again. A few messages stay in the queue.</summary>
+    /// <summary>
+    /// Kills all nodes, starts them again, and returns the time until the first confirm. The few messages that the measurement
+    /// publishes stay in the queue.
+    /// </summary>
     public static async Task<TimeSpan> MeasureAsync(IBrokerCluster cluster)
     {
         int[] nodes = [.. Enumerable.Range(0, IBrokerCluster.NodeCount)];

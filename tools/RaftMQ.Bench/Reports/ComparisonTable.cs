@@ -3,14 +3,14 @@ using System.Globalization;
 namespace RaftMQ.Bench.Reports;
 
 /// <summary>A Markdown table with one column for each broker.</summary>
-/// <param name="report">Gets each figure at once, as progress and for the JSON file.</param>
+/// <param name="report">Gets each figure immediately, prints it as progress, and stores it for the JSON file.</param>
 internal sealed class ComparisonTable(Report report)
 {
     private readonly List<string> _brokers = [];
     private readonly OrderedDictionary<string, List<string>> _rows = [];
     private string _broker = "";
 
-    /// <summary>The following figures belong to this broker.</summary>
+    /// <summary>Selects the column of a broker. Figures that are added afterwards go into this column.</summary>
     public void SelectColumn(string broker)
     {
         if (!_brokers.Contains(broker))

@@ -102,7 +102,7 @@ internal sealed class Report
         }
     }
 
-    /// <summary>Bytes as megabytes (1,000,000 bytes each).</summary>
+    /// <summary>Formats a number of bytes as megabytes (1 MB is 1,000,000 bytes).</summary>
     public static string Mb(double bytes) => string.Create(CultureInfo.InvariantCulture, $"{bytes / Megabyte:#,0.0} MB");
 
     public static string Ms(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:#,0.000} ms");

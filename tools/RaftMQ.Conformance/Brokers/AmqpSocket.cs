@@ -6,7 +6,10 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Brokers;
 
-/// <summary>A connection that sends and receives whole methods with their contents. It has no background reader.</summary>
+/// <summary>
+/// An AMQP connection that sends and receives whole methods, including message headers and bodies. It reads from the socket only
+/// when the caller waits for a method.
+/// </summary>
 internal sealed class AmqpSocket : IDisposable
 {
     private const int MaxFrameBytes = 131_072;
@@ -28,7 +31,7 @@ internal sealed class AmqpSocket : IDisposable
         _cancellation = cancellation;
     }
 
-    /// <summary>Logs in as guest.</summary>
+    /// <summary>Connects to a broker, and logs in as guest.</summary>
     /// <exception cref="IOException">The broker refused the connection.</exception>
     public static async Task<AmqpSocket> OpenAsync(EndPoint address, string virtualHost, CancellationToken cancellation)
     {
@@ -45,7 +48,9 @@ internal sealed class AmqpSocket : IDisposable
         return connection;
     }
 
-    /// <summary>Adds a method to the send buffer. The body of a publish is padded or cut to its field <c>size</c>.</summary>
+    /// <summary>
+    /// Adds a method to the send buffer. If a publish has the field <c>size</c>, its body is padded or truncated to that size.
+    /// </summary>
     public void Send(int channel, string name, Table fields)
     {
         AddFrame(1, channel, WireFormat.EncodeMethod(name, fields));

@@ -5,7 +5,7 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Brokers;
 
-/// <summary>A node of RabbitMQ or RaftMQ on which guest may log in.</summary>
+/// <summary>The address of a RabbitMQ or RaftMQ node. The node must accept the user guest.</summary>
 internal sealed record BrokerAddress(string Host, int AmqpPort, int ManagementPort)
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false })

@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// The state that a client library keeps for an open channel. Programs and events contain no delivery tags, because the order of
-/// the tags is random if two queues deliver to one channel in one step.
+/// The state that a client library keeps for an open channel. This class hides delivery tags from programs and events, because
+/// the order of the tags is random if two queues deliver to one channel in one step.
 /// </summary>
 internal sealed class ClientChannel(AmqpSocket socket, int number)
 {
@@ -12,7 +12,10 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
     private readonly List<Delivery> _settledInTransaction = [];
     private readonly SortedSet<long> _unconfirmed = [];
 
-    /// <summary>Whether each consumer acknowledges its messages. The empty tag stands for the last <c>basic.get</c>.</summary>
+    /// <summary>
+    /// For each consumer tag, whether the consumer uses manual acknowledgements. The empty tag stands for the last
+    /// <c>basic.get</c>.
+    /// </summary>
     private readonly Dictionary<string, bool> _acknowledges = [];
     private Method? _request;
     private long _lastTag;
@@ -28,7 +31,10 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
 
     public Method? LastReply { get; private set; }
 
-    /// <summary>Sends a step. Skips a settlement with the field <c>pick</c> if no message is unsettled.</summary>
+    /// <summary>
+    /// Sends a step. In an ack, nack or reject, the field <c>pick</c> selects one of the unacknowledged messages. Such a step is
+    /// skipped if there is no unacknowledged message.
+    /// </summary>
     public void Send(Method step)
     {
         switch (step.Name)
@@ -76,7 +82,7 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
             _unsettled.AddRange(acknowledges ? [new Delivery(step, consumer, tag)] : []);
         }
 
-        // A return comes before the confirm of its message.
+        // A broker must send basic.return before it confirms the returned message. Mark a return that comes too late.
         bool isLate = method.Name == "basic.return" && _lastPublish is not null && _unconfirmed.Count == 0;
         return [method.With(isLate ? fields.With("after-confirm", true) : fields)];
     }
@@ -103,7 +109,7 @@ internal sealed class ClientChannel(AmqpSocket socket, int number)
         (LastReply, _request) = (reply, null);
     }
 
-    /// <summary>One event for each message, however the broker groups its confirms.</summary>
+    /// <summary>Splits a confirm into one event for each message, because brokers may group their confirms differently.</summary>
     private Method[] Confirm(Method confirm)
     {
         long last = confirm.Fields.Integer("delivery-tag");

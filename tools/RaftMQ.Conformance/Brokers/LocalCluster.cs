@@ -13,7 +13,9 @@ internal sealed class LocalCluster : IAsyncDisposable
 {
     private const int SmallestTailBytes = 65_536;
 
-    /// <summary>A published program starts faster.</summary>
+    /// <summary>
+    /// The path of the executable. PUBLISHED_RAFTMQ can name the folder of a published build, which starts faster.
+    /// </summary>
     private static readonly string Program =
         Path.Combine(Environment.GetEnvironmentVariable("PUBLISHED_RAFTMQ") ?? AppContext.BaseDirectory, "raftmq");
 
@@ -22,7 +24,9 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly List<BrokerAddress> _nodes = [];
     private readonly ConcurrentQueue<string> _log = [];
 
-    /// <summary>Bound sockets reserve their ports. The sockets do not listen, so a node can still use the ports.</summary>
+    /// <summary>
+    /// Sockets that are bound only to reserve their ports. They do not listen, so a node can still use the ports.
+    /// </summary>
     private readonly List<Socket> _reservations = [];
     private int _turn;
 

@@ -3,19 +3,24 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// Executes the steps of one program in a virtual host of its own, and observes the broker. Channel 3 is on a second connection.
-/// A step opens its channel and its connection if they are closed.
+/// Executes the steps of one test program in a new virtual host, and observes the broker. Channel 3 uses a second connection; the
+/// other channels share the first connection. If the channel or the connection of a step is closed, the client opens it first.
 /// </summary>
-/// <param name="copyPauseMs">The time between the copies of one publish. With 0 they are sent together.</param>
+/// <param name="copyPauseMs">
+/// The pause between the messages of a publish step that has the field <c>copies</c>. With 0, the messages are sent together.
+/// </param>
 internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) : IAsyncDisposable
 {
     /// <summary>
-    /// Each queue has its own channel for reading the counts of the queue. This is the first of these channels.
+    /// The lowest number of a probe channel. Each queue has its own probe channel, on which the client reads the message count
+    /// and the consumer count of the queue.
     /// </summary>
     private const int FirstProbe = 100;
     private const int ProbeConnection = 0;
 
-    /// <summary>A method without effect. Its reply comes after the channel has handled all earlier methods.</summary>
+    /// <summary>
+    /// A method that has no effect. Its reply shows that the broker has handled all earlier methods of the channel.
+    /// </summary>
     private static readonly Method Barrier = Method.Parse("0 basic.cancel consumer-tag=barrier");
 
     private readonly string _virtualHost = $"conformance-{Guid.NewGuid():N}";
@@ -23,10 +28,10 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     private readonly Dictionary<int, AmqpSocket> _connections = [];
     private readonly List<ClientChannel> _channels = [];
 
-    /// <summary>The queues that may exist, by their names in the program.</summary>
+    /// <summary>The probe channel of each queue that may exist. The key is the name of the queue in the program.</summary>
     private readonly SortedDictionary<string, Probe> _queues = new(StringComparer.Ordinal);
 
-    /// <summary>The names that the broker has chosen for queues, with their names in the program.</summary>
+    /// <summary>The server-named queues: the alias that the program uses, and the name that the broker has chosen.</summary>
     private readonly List<(string Alias, string Name)> _aliases = [];
     private readonly List<Method> _events = [];
     private int _step;
@@ -40,7 +45,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
     }
 
-    /// <summary>Executes a step, and waits for its reply if it has one.</summary>
+    /// <summary>Executes a step. If the method has a reply, waits for the reply.</summary>
     public async Task ExecuteAsync(Method step)
     {
         _step++;
@@ -80,8 +85,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
     }
 
-    /// <summary>Makes a round trip on every channel, and asks for the counts of every queue.</summary>
-    /// <returns>The events since the last step began, and the counts. Only the events of one consumer keep their order.</returns>
+    /// <summary>
+    /// Observes the broker: makes a round trip on every channel, and reads the message count and the consumer count of every
+    /// queue.
+    /// </summary>
+    /// <returns>
+    /// The events since the last step began, followed by the counts. The events are sorted, but the deliveries to each consumer
+    /// keep their order.
+    /// </returns>
     public async Task<IReadOnlyList<Method>> ObserveAsync()
     {
         await CallAsync([.. _channels.Where(channel => channel.Number < FirstProbe).Select(channel => (channel, Barrier))]);
@@ -129,7 +140,9 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
 
     private string RealName(string name) => _aliases.FindLast(each => each.Alias == name).Name ?? name;
 
-    /// <summary>Replaces generated names, and the times in <c>x-death</c>.</summary>
+    /// <summary>
+    /// Replaces values that differ between executions: the names of server-named queues, and the times in <c>x-death</c>.
+    /// </summary>
     private object? Normalize(object? value) => value switch
     {
         Table table => new Table(table.Select(field => KeyValuePair.Create(
@@ -140,8 +153,8 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     };
 
     /// <summary>
-    /// Tracks a queue even if its declaration was refused, to check that the refusal has created nothing. Only the owner may read
-    /// the counts of an exclusive queue.
+    /// Adds a queue to the observed queues. A queue is observed even if its declaration was refused, to check that the broker has
+    /// not created it. An exclusive queue is observed on the connection that owns it, because other connections have no access.
     /// </summary>
     private void Watch(Method declaration, Method? reply, int connection)
     {
@@ -195,7 +208,8 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
         else
         {
-            // A race decides whether a closing connection still receives the messages that its other channels requeue.
+            // Ignore all methods until close-ok. A closing connection may or may not receive the messages that its channels
+            // requeue, so these deliveries cannot be compared.
             socket.Send(0, "connection.close", new Table { ["reply-code"] = 200L });
             while ((await socket.ReceiveAsync()).Name != "connection.close-ok")
             {

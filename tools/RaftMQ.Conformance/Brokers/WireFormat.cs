@@ -7,7 +7,8 @@ namespace RaftMQ.Conformance.Brokers;
 /// <summary>Encodes and decodes the payloads of AMQP 0-9-1 frames, with RabbitMQ's types for fields.</summary>
 internal static class WireFormat
 {
-    // Types: 1, 2, 4 and 8 are integers of so many bytes, b is a bit, s a short string, S a long string, F a table.
+    // A field is written as name:type. The types 1, 2, 4 and 8 are integers of that many bytes. b is a bit, s is a short string,
+    // S is a long string, and F is a table.
     private const string Close = "reply-code:2 reply-text:s class:2 method:2";
     private const string Tune = "channel-max:2 frame-max:4 heartbeat:2";
     private const string ExchangeBinding = "_:2 destination:s source:s routing-key:s no-wait:b arguments:F";
@@ -93,7 +94,7 @@ internal static class WireFormat
         return bytes;
     }
 
-    /// <summary>Omits the fields that are false, 0 or empty.</summary>
+    /// <summary>Decodes the payload of a method frame. Omits the fields that are false, 0 or empty.</summary>
     public static Method DecodeMethod(int channel, ReadOnlySpan<byte> bytes)
     {
         long id = (ReadInteger(ref bytes, 2) * 1000) + ReadInteger(ref bytes, 2);
@@ -114,7 +115,10 @@ internal static class WireFormat
         return new Method(channel, layout.Name, fields);
     }
 
-    /// <summary>Adds the properties in a content header to the fields. Tables are sorted by name.</summary>
+    /// <summary>
+    /// Decodes a content header, and adds the message properties to <paramref name="fields"/>. The entries of tables are sorted
+    /// by name.
+    /// </summary>
     /// <returns>The size of the body in bytes.</returns>
     public static int DecodeHeader(ReadOnlySpan<byte> bytes, Table fields)
     {

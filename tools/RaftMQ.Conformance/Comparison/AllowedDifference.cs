@@ -2,9 +2,13 @@ using static RaftMQ.Conformance.Comparison.Causes;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>A difference that RaftMQ keeps on purpose. It is a row of the table in docs/reference/amqp.md.</summary>
+/// <summary>
+/// An intended difference between RaftMQ and RabbitMQ. Each instance is a row of the table in docs/reference/amqp.md.
+/// </summary>
 /// <param name="Reason">Why RaftMQ keeps the difference.</param>
-/// <param name="Predicates">One predicate for each symptom. Empty if no program can cause the difference.</param>
+/// <param name="Predicates">
+/// The functions that recognise the difference, one for each symptom. Empty if no program can cause the difference.
+/// </param>
 internal sealed record AllowedDifference(string Name, string Reason, params Func<Difference, History, bool>[] Predicates)
 {
     public static IReadOnlyList<AllowedDifference> All { get; } =
@@ -33,10 +37,12 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         new("the name of the server", "RaftMQ does not claim to be another product"),
     ];
 
-    /// <summary>Whether the states of the brokers differ afterwards, so that later steps cannot be compared.</summary>
+    /// <summary>
+    /// Whether the comparison of a program ends at this difference, because the brokers have different states afterwards.
+    /// </summary>
     public bool EndsProgram { get; private init; } = true;
 
-    /// <summary>The first row that explains a difference; null if the difference is not allowed.</summary>
+    /// <summary>Returns the first allowed difference that explains an observed difference, or null if there is none.</summary>
     public static AllowedDifference? Explaining(Difference difference)
     {
         var history = new History(difference.Recording);

@@ -3,8 +3,9 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>
-/// The predicates of the allowed differences. Each predicate requires a symptom, and steps that can cause the symptom. A
-/// predicate on the order of messages also requires <see cref="Conserves"/>, so that no lost or duplicated message is hidden.
+/// The predicates that recognise the allowed differences. Each predicate checks that the difference has a certain symptom, and
+/// that the program has steps that can cause the symptom. A predicate about the order of messages also checks
+/// <see cref="Conserves"/>, so that it does not hide a lost or duplicated message.
 /// </summary>
 internal static class Causes
 {
@@ -14,20 +15,27 @@ internal static class Causes
         && history.IsQuorum(difference.Step.Queue) && history.Has(difference.Step.Queue, "delivery-limit")
         && ours.Messages - theirs.Messages <= history.Deliveries.Count(each => each.Queue == difference.Step.Queue);
 
-    /// <summary>The brokers deliver two different messages, and a quorum queue had delivered one of them before.</summary>
+    /// <summary>
+    /// Recognises that RaftMQ keeps a requeued message at its original position in a quorum queue. The brokers deliver two
+    /// different messages, and a quorum queue had delivered one of these messages before.
+    /// </summary>
     public static bool KeepsItsPlace(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours)
         && (theirs.MayBeAnotherThan(ours) || difference.IsOnlyInOrder) && Conserves(difference, history)
         && (history.CameFromQuorumQueue(theirs) || history.CameFromQuorumQueue(ours));
 
     /// <summary>
-    /// The brokers have different requeued messages at the head, and the size or TTL of the head decides how many messages stay.
+    /// Recognises that the brokers have dropped different messages from a quorum queue. After a requeue, the brokers may have
+    /// different messages at the head. The size or the TTL of the head message then decides how many messages stay.
     /// </summary>
     public static bool GivesUpAnotherHead(Difference difference, History history) => difference.OtherCounts.Any(other =>
         history.MayHaveAnotherHead(other.Queue)
         && (history.Has(other.Queue, "max-length-bytes") || history.HasShortTime(other.Queue)));
 
-    /// <summary>RaftMQ accepts a message for a quorum queue that has been full, or does not let a burst pass the limit.</summary>
+    /// <summary>
+    /// Recognises that RaftMQ enforces the length limit of a quorum queue exactly. Either RaftMQ accepts a message for a queue
+    /// that was full earlier, or RaftMQ refuses messages of a burst that RabbitMQ accepts beyond the limit.
+    /// </summary>
     public static bool LimitsQuorumQueueExactly(Difference difference, History history) => history.Queues
         .Where(queue => history.IsQuorum(queue) && history.Has(queue, "overflow", "reject-publish") && history.HasLimit(queue))
         .Any(queue =>
@@ -56,12 +64,16 @@ internal static class Causes
         difference.Step.Name == "tx.commit" && difference.Actual.Any(seen => seen.Fields.Integer("reply-code") == 406)
         && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue));
 
-    /// <summary>Both brokers have refused an earlier commit with equal counts, but RabbitMQ has kept a part of it.</summary>
+    /// <summary>
+    /// Recognises that RabbitMQ delivers a message from a transaction whose commit was refused. Both brokers had refused the
+    /// commit and had shown equal message counts, but RabbitMQ had stored a part of the transaction.
+    /// </summary>
     public static bool KeptNothingOfCommit(Difference difference, History history) => difference.IsOnlyInMessages
         && difference.Missing.Any(seen => seen.IsDelivery && history.WasInRefusedCommit(seen));
 
     /// <summary>
-    /// RaftMQ routes at the commit. RabbitMQ closes the connection with 506 if a target queue was deleted before the commit.
+    /// Recognises that RaftMQ routes the messages of a transaction at the commit, while RabbitMQ routes them at the publish.
+    /// RabbitMQ also closes the connection with 506 if a target queue was deleted before the commit.
     /// </summary>
     public static bool RoutesAtCommit(Difference difference, History history) =>
         (difference.Step.Name == "tx.commit" && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=506")))
@@ -69,14 +81,18 @@ internal static class Causes
             .SkipWhile(step => step.Name != "basic.publish" || step.Channel != difference.Step.Channel)
             .Any(history.MayChangeRoutes));
 
-    /// <summary>As <see cref="RoutesAtCommit"/>, but the queue was full, so that its count did not show the difference.</summary>
+    /// <summary>
+    /// Recognises the cause of <see cref="RoutesAtCommit"/> in a later step. The queue was full at the commit, so its message
+    /// count did not show the difference at that time.
+    /// </summary>
     public static bool RoutedAtEarlierCommit(Difference difference, History history) =>
         difference.IsOnlyInMessages && history.Queues.Any(history.HasLimit)
         && difference.Missing.Concat(difference.Extra).Any(seen => seen.IsDelivery && history.WasCommittedAfterRouteChange(seen));
 
     /// <summary>
-    /// A commit has published a message together with another message or with a settlement. The order of these operations affects
-    /// priorities, requeued messages, and which messages a queue drops. A dropped message may show only in a later step.
+    /// Recognises that RaftMQ executes all operations of a commit atomically. The transaction had a publish and at least one more
+    /// publish, ack, nack or reject. The order of these operations affects priorities, requeued messages, and which messages a
+    /// queue drops. A dropped message may be noticed only in a later step.
     /// </summary>
     public static bool StoresCommitTogether(Difference difference, History history)
     {
@@ -93,8 +109,8 @@ internal static class Causes
     }
 
     /// <summary>
-    /// Two messages are in a different order. Either they arrived on different paths, or they are dead letters that arrived
-    /// together and RaftMQ delivered the higher priority first.
+    /// Recognises that two messages that arrived in a queue at the same time are delivered in a different order. Either the
+    /// messages came on different dead-letter paths, or both are dead letters and RaftMQ delivered the higher priority first.
     /// </summary>
     public static bool OrdersArrivals(Difference difference, History history) =>
         difference.FirstOtherDelivery is (Method theirs, Method ours) && history.AnyQueueHas("dead-letter-exchange")
@@ -104,8 +120,9 @@ internal static class Causes
                 && difference.Step.Name is not ("basic.consume" or "basic.get")));
 
     /// <summary>
-    /// Messages were dead-lettered together, and then waited in their queue for their headers or for a retry. RaftMQ forwards
-    /// them in queue order, and RabbitMQ in delivery order. The orders differ if a message was requeued or has another priority.
+    /// Recognises that delayed dead letters are forwarded in a different order. Several messages were dead-lettered together, and
+    /// had to wait in their source queue until their headers were read or until a retry. RaftMQ forwards such messages in queue
+    /// order, and RabbitMQ in delivery order. The two orders differ if a message was requeued or has another priority.
     /// </summary>
     public static bool DeadLettersKeepTheirPlaces(Difference difference, History history) =>
         difference is { IsOnlyInOrder: true, FirstOtherDelivery: (Method theirs, Method ours) } && history.HasMovedSeveral
@@ -114,9 +131,9 @@ internal static class Causes
             || ours.Fields.Integer("priority") != theirs.Fields.Integer("priority"));
 
     /// <summary>
-    /// The same messages go to other consumers. Either this step has freed several consumers at once, or the round-robin order of
-    /// consumers with equal priorities has shifted. An earlier step that freed several consumers shifts the order, and so does a
-    /// message that was dropped while the consumers were busy.
+    /// Recognises that the brokers deliver the same messages to different consumers. Either this step has made several consumers
+    /// ready for a message at once, or the round-robin order of consumers with equal priorities differs. That order can differ
+    /// after an earlier step made several consumers ready, or after a message was dropped while the consumers were busy.
     /// </summary>
     public static bool ChoosesAnotherConsumer(Difference difference, History history)
     {
@@ -127,7 +144,10 @@ internal static class Causes
             && (history.HasMovedSeveral || history.Queues.Any(history.GivesUpMessages));
     }
 
-    /// <summary>RabbitMQ requeues the messages of an open channel consumer by consumer, and delivers in between.</summary>
+    /// <summary>
+    /// Recognises that RaftMQ requeues all messages of an open channel at once. RabbitMQ requeues the messages of one consumer
+    /// after the other, and may deliver messages in between.
+    /// </summary>
     public static bool ReturnsTogether(Difference difference, History history) =>
         difference.Step is { MayMoveSeveral: true, IsClose: false } && history.SourcesOf(difference.Step.Channel) > 1
         && Conserves(difference, history) && difference.Missing.Any(seen => seen.Fields.Flag("redelivered"))
@@ -136,8 +156,9 @@ internal static class Causes
             : history.Queues.Any(history.HasLimit));
 
     /// <summary>
-    /// A requeue has pushed a queue over its length limit and freed a consumer. RaftMQ delivers the head, which was never
-    /// delivered before, and only then drops messages.
+    /// Recognises that RaftMQ delivers the head of a priority queue before it drops messages. A requeue has pushed the queue over
+    /// its length limit, and has made a consumer ready for a message. RaftMQ first delivers the head message, which was never
+    /// delivered before, and then applies the limit.
     /// </summary>
     public static bool DeliversHeadBeforeDropping(Difference difference, History history) =>
         (difference.Step.Fields.Flag("requeue") || difference.Step.Name == "tx.commit") && difference.IsOnlyInMessages
@@ -145,7 +166,8 @@ internal static class Causes
             && history.SubscriptionOf(seen)?.Queue is { } queue && history.Has(queue, "max-priority") && history.HasLimit(queue));
 
     /// <summary>
-    /// RabbitMQ sends a dead letter to a closing channel. The client sees that delivery, or a later redelivery.
+    /// Recognises that only RabbitMQ delivers a dead letter to a channel that is closing. The client sees either that delivery,
+    /// or a later delivery that is marked as redelivered.
     /// </summary>
     public static bool SendsNothingToClosingChannel(Difference difference, History history) =>
         difference.Missing.Any(seen => seen is { Name: "basic.deliver", LastDeathQueue: not "" }
@@ -156,7 +178,10 @@ internal static class Causes
                     || !history.Deliveries.Contains(((history.SubscriptionOf(seen) ?? difference.Step).Queue, seen.Body))))
             && difference.Missing.Select(WithoutReturns).SequenceEqual(difference.Extra.Select(WithoutReturns)));
 
-    /// <summary>Several messages have moved at once, and dead letters go to a queue whose limit depends on their order.</summary>
+    /// <summary>
+    /// Recognises that the brokers drop different dead letters. Several messages have moved at once, and dead letters have gone
+    /// to a queue that may drop messages. The order of arrival decides which messages that queue drops.
+    /// </summary>
     public static bool CascadesInOneStep(Difference difference, History history) =>
         difference.IsOnlyInMessages && history.Queues.Any(source => history.Has(source, "dead-letter-exchange")
             && history.Queues.Any(target => history.RanksAndGivesUp(target)
@@ -165,7 +190,8 @@ internal static class Causes
             || (difference.IsInDeadLetters && (history.HasMovedSeveral || history.HasPublishedSeveral)));
 
     /// <summary>
-    /// RaftMQ has more messages than RabbitMQ, or a dead letter of an <c>at-least-once</c> queue that RabbitMQ does not have.
+    /// Recognises that RaftMQ retries a dead letter sooner than RabbitMQ. RaftMQ has more messages than RabbitMQ, or only RaftMQ
+    /// delivers a dead letter from an <c>at-least-once</c> queue.
     /// </summary>
     public static bool RetriesDeadLetterSooner(Difference difference, History history) =>
         history.MayHoldDeadLetters && (difference.OtherCounts.Any(other => other.Surplus > 0)
@@ -181,14 +207,16 @@ internal static class Causes
         && (difference.FirstOtherDelivery is null || difference.IsInDeadLetters);
 
     /// <summary>
-    /// A message has overtaken others by its priority, and has expired. RabbitMQ checks the new head only later.
+    /// Recognises that RaftMQ drops an expired message sooner. The message has become the head of the queue because of its
+    /// priority. RabbitMQ checks the TTL of the new head only later.
     /// </summary>
     public static bool ExpiresNewHeadSooner(Difference difference, History history) =>
         difference.Step.Name is not ("basic.get" or "basic.consume") && difference.OtherCounts.Any(other =>
             other.Surplus < 0 && history.Has(other.Queue, "max-priority") && history.HasShortTime(other.Queue));
 
     /// <summary>
-    /// A consumer with a higher priority has subscribed and left. RabbitMQ waits until the active consumer has settled.
+    /// Recognises that RaftMQ resumes the deliveries to a single active consumer sooner. A consumer with a higher priority has
+    /// subscribed and left again. RabbitMQ first waits until the active consumer has settled its messages.
     /// </summary>
     public static bool ResumesActiveConsumerSooner(Difference difference, History history) =>
         !difference.Missing.Any(seen => seen.IsDelivery) && difference.Extra.Any(seen => seen.Name == "basic.deliver"
@@ -208,7 +236,8 @@ internal static class Causes
         && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.MayBeAnotherThan(ours));
 
     /// <summary>
-    /// A consumer shares a global prefetch. Its queue has fewer ready messages in RaftMQ, or had reserved a message.
+    /// Recognises that RaftMQ reserves messages for each consumer that shares a global prefetch. The queue of such a consumer has
+    /// fewer ready messages in RaftMQ, or RaftMQ delivers a message that it had reserved.
     /// </summary>
     public static bool ReservesForEachConsumer(Difference difference, History history) =>
         difference.OtherCounts.Any(other =>
@@ -224,7 +253,10 @@ internal static class Causes
         difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)
         && difference.Extra.SequenceEqual([Method.Parse("0 http.response reply-code=400")]);
 
-    /// <summary>Whether only messages differ, and both brokers have equally many, unless a queue may drop messages.</summary>
+    /// <summary>
+    /// Whether the difference shows no lost or duplicated message: only deliveries and counts differ, and both brokers have the
+    /// same number of messages. The numbers may differ if a queue of the program can drop messages.
+    /// </summary>
     private static bool Conserves(Difference difference, History history) => difference.IsOnlyInMessages
         && (difference.Surplus == 0
             || history.Queues.Any(queue => history.GivesUpMessages(queue) || history.Has(queue, "delivery-limit")));

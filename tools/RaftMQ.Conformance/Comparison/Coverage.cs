@@ -14,10 +14,11 @@ internal sealed class Coverage
 
     private readonly Dictionary<(string Group, string Name), int> _programs = [];
 
-    /// <summary>The number of programs that reached an item.</summary>
+    /// <summary>The number of programs that reached the given item, such as a step or a reply code.</summary>
     public int this[string group, string name] => _programs.GetValueOrDefault((group, name));
 
-    /// <param name="compared">Only the steps after which both brokers were compared.</param>
+    /// <summary>Counts the items that one program has reached.</summary>
+    /// <param name="compared">The program, cut to the steps after which both brokers were compared.</param>
     public void Add(Recording compared)
     {
         var history = new History(compared);

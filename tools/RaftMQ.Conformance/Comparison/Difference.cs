@@ -21,7 +21,7 @@ internal sealed class Difference
         }
     }
 
-    /// <summary>The program up to the step.</summary>
+    /// <summary>The program up to and including the step that shows the difference.</summary>
     public Recording Recording { get; }
 
     public Method Step => Recording.Steps[^1];
@@ -36,26 +36,32 @@ internal sealed class Difference
     /// <summary>The events that only RaftMQ showed, or showed at another position.</summary>
     public IReadOnlyList<Method> Extra { get; }
 
-    /// <summary>The first delivery to a consumer or to <c>basic.get</c> that differs; null if there is none.</summary>
+    /// <summary>
+    /// The first pair of corresponding deliveries that differ, to a consumer or to <c>basic.get</c>. Null if there is no such
+    /// pair.
+    /// </summary>
     public (Method Expected, Method Actual)? FirstOtherDelivery => Expected.Where(seen => seen.IsDelivery)
         .GroupBy(seen => seen.ConsumerTag)
         .SelectMany(theirs => theirs.Zip(Actual.Where(seen => seen.IsDelivery && seen.ConsumerTag == theirs.Key)))
         .Where(pair => pair.First != pair.Second)
         .Cast<(Method, Method)?>().FirstOrDefault();
 
-    /// <summary>Whether the step can move several messages, also because RabbitMQ closed a channel.</summary>
+    /// <summary>
+    /// Whether the step can requeue, settle or drop several messages. Also true if RabbitMQ closed a channel or a connection in
+    /// this step.
+    /// </summary>
     public bool MayMoveSeveral => Step.MayMoveSeveral || Expected.Any(seen => seen.IsClose);
 
     public bool IsOnlyInOrder => Missing.ToHashSet().SetEquals(Extra);
 
-    /// <summary>Whether only deliveries and counts differ, and no reply code, confirm or return.</summary>
+    /// <summary>Whether only deliveries and queue counts differ. Reply codes, confirms and returns are then equal.</summary>
     public bool IsOnlyInMessages => Missing.Concat(Extra).All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
 
     /// <summary>Whether the deliveries differ, and at least one differing delivery is a dead letter.</summary>
     public bool IsInDeadLetters =>
         FirstOtherDelivery is (Method theirs, Method ours) && theirs.LastDeathQueue + ours.LastDeathQueue != "";
 
-    /// <summary>The queues whose counts of ready messages differ, and how many more messages RaftMQ has.</summary>
+    /// <summary>The queues whose counts of ready messages differ. The surplus is RaftMQ's count minus RabbitMQ's count.</summary>
     public IReadOnlyList<(string Queue, long Surplus)> OtherCounts =>
     [
         .. from theirs in Missing
@@ -65,14 +71,22 @@ internal sealed class Difference
            select (theirs.Queue, ours.Messages - theirs.Messages),
     ];
 
-    /// <summary>How many more messages RaftMQ has delivered in this step or has ready, in all queues together.</summary>
+    /// <summary>
+    /// RaftMQ's number of messages minus RabbitMQ's number. Counts the deliveries of this step and the ready messages of all
+    /// queues.
+    /// </summary>
     public long Surplus => MessagesIn(Extra) - MessagesIn(Missing);
 
-    /// <summary>Whether RaftMQ has hung, reported an internal error or dropped the socket. This is never allowed.</summary>
+    /// <summary>
+    /// Whether RaftMQ has stopped responding, reported an internal error or closed the socket. Such a difference is never
+    /// allowed.
+    /// </summary>
     public bool IsFailure =>
         Extra.Any(seen => seen.Name is "failure" or "socket.closed" || seen.Fields.Integer("reply-code") == 541);
 
-    /// <summary>Differences with the same signature probably have the same cause.</summary>
+    /// <summary>
+    /// A short description that is used to group differences. Differences with the same signature probably have the same cause.
+    /// </summary>
     public string Signature => (Missing.FirstOrDefault(), Extra.FirstOrDefault()) switch
     {
         ({ } missing, { } extra) when missing.Name == extra.Name =>

@@ -3,13 +3,15 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>Queries on what a program has done on RabbitMQ.</summary>
+/// <summary>
+/// Queries about the recording of a program on RabbitMQ. The predicates in <see cref="Causes"/> use these queries.
+/// </summary>
 internal sealed class History(Recording recording)
 {
     /// <summary>The steps that RabbitMQ did not refuse, in their order.</summary>
     private readonly List<Method> _accepted = [.. recording.Steps.Where((_, index) => !IsRefusal(recording.Observations[index]))];
 
-    /// <summary>The names of all queues that the program has had.</summary>
+    /// <summary>The names of all queues that the program has declared.</summary>
     public IEnumerable<string> Queues => Declarations.Select(NameOf).Distinct();
 
     /// <summary>The messages that RabbitMQ delivered before the last step.</summary>
@@ -28,12 +30,14 @@ internal sealed class History(Recording recording)
 
     public bool HasPublishedSeveral => _accepted.Exists(step => step.MayPublishSeveral);
 
-    /// <inheritdoc cref="Committed"/>
+    /// <summary>
+    /// For each step, the result of <see cref="Committed"/>. The list is empty for a step that is not a commit.
+    /// </summary>
     public IEnumerable<List<Method>> Commits => recording.Steps.Select((_, index) => Committed(index));
 
     /// <summary>
-    /// Whether a queue retries its dead letters, and the target may have refused a dead letter because the target was full or the
-    /// route is new.
+    /// Whether a dead letter may be waiting for a retry. This needs a queue with the strategy <c>at-least-once</c>, and a reason
+    /// for a failed attempt: the target queue may have been full, or the route may have been created only later.
     /// </summary>
     public bool MayHoldDeadLetters => AnyQueueHas("dead-letter-strategy", "at-least-once")
         && (Queues.Any(HasLimit)
@@ -41,7 +45,8 @@ internal sealed class History(Recording recording)
                 .Any(step => step.Channel == 0 || MayChangeRoutes(step)));
 
     /// <summary>
-    /// Whether a dead letter may be forwarded by a later log entry, because routing needs its headers or it is retried.
+    /// Whether RaftMQ may forward a dead letter in a later log entry. This happens if routing needs the headers of the message,
+    /// or if the dead letter is retried.
     /// </summary>
     public bool MayDelayDeadLetters => MayHoldDeadLetters || (AnyQueueHas("dead-letter-exchange") && _accepted.Exists(step =>
         step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
@@ -54,7 +59,10 @@ internal sealed class History(Recording recording)
     public bool IsQuorum(string queue) =>
         Declarations.LastOrDefault(step => NameOf(step) == queue)?.Arguments.Text("x-queue-type") == "quorum";
 
-    /// <summary>The arguments of a queue without <c>x-</c>, and the keys of the policies whose patterns match it.</summary>
+    /// <summary>
+    /// Returns the settings of a queue: its arguments without the prefix <c>x-</c>, and the keys of all policies whose patterns
+    /// match the name of the queue.
+    /// </summary>
     public IEnumerable<(string Key, object? Value)> SettingsOf(string queue) =>
     [
         .. Declarations.Where(step => NameOf(step) == queue).SelectMany(step => step.Arguments)
@@ -64,7 +72,9 @@ internal sealed class History(Recording recording)
 
     public bool HasInPolicy(string queue, string key) => DefinitionsFor(queue).Any(definition => definition.ContainsKey(key));
 
-    /// <summary>Whether <see cref="SettingsOf"/> has this key, and this value unless it is null.</summary>
+    /// <summary>
+    /// Whether the queue has a setting with this key. If a value is given, the setting must also have this value.
+    /// </summary>
     public bool Has(string queue, string key, object? value = null) =>
         SettingsOf(queue).Any(setting => setting.Key == key && (value is null || value.Equals(setting.Value)));
 
@@ -79,7 +89,9 @@ internal sealed class History(Recording recording)
 
     public bool Rejects(string queue) => Has(queue, "overflow", "reject-publish") || Has(queue, "overflow", "reject-publish-dlx");
 
-    /// <summary>The most messages that RaftMQ reserves for the consumers of a queue under a global prefetch.</summary>
+    /// <summary>
+    /// The maximum number of messages that RaftMQ reserves for the consumers of a queue under a global prefetch.
+    /// </summary>
     public long MaxReserved(string queue) => _accepted.Count(step => step.Name == "basic.consume" && step.Queue == queue)
         * _accepted.Max(step => step.Fields.Integer("prefetch-count"));
 
@@ -90,7 +102,10 @@ internal sealed class History(Recording recording)
         SettingsOf(queue).Any(setting => setting.Key == "message-ttl" && Setting.IsShortTime(setting.Value))
         || _accepted.Exists(step => Setting.IsShortTime(step.Fields.GetValueOrDefault("expiration")));
 
-    /// <summary>Whether the queue has had more messages than now or another limit, or may hold invisible dead letters.</summary>
+    /// <summary>
+    /// Whether the queue may have been full earlier. True if the queue has had more messages than now, has a limit from a policy
+    /// (which can change), or may contain dead letters that its message count does not include.
+    /// </summary>
     public bool MayHaveBeenFull(string queue)
     {
         long[] counts =
@@ -105,7 +120,8 @@ internal sealed class History(Recording recording)
         Deliveries.Any(earlier => earlier.Body == delivery.Body && IsQuorum(earlier.Queue));
 
     /// <summary>
-    /// Whether two messages may have been requeued in a quorum queue. Without a delivery limit, one message suffices.
+    /// Whether requeued messages may have given a quorum queue different head messages in the two brokers. This needs two earlier
+    /// deliveries from the queue, or only one if the queue has no delivery limit.
     /// </summary>
     public bool MayHaveAnotherHead(string queue) =>
         IsQuorum(queue) && Deliveries.Count(each => each.Queue == queue) > (Has(queue, "delivery-limit", -1L) ? 0 : 1);
@@ -114,13 +130,18 @@ internal sealed class History(Recording recording)
     public int SourcesOf(int channel) =>
         _accepted.Count(step => step.Channel == channel && step.Name is "basic.consume" or "basic.get");
 
-    /// <summary>The steps of all channels during a transaction; empty if the step at this index is not a commit.</summary>
+    /// <summary>
+    /// Returns the steps of all channels during the transaction that is committed at this index. The result is empty if the step
+    /// at this index is not a commit.
+    /// </summary>
     public IEnumerable<Method> TransactionBefore(Index index) => recording.Steps[index] is { Name: "tx.commit" } commit
         ? recording.Steps.Take(..index).Reverse()
             .TakeWhile(step => step.Channel != commit.Channel || step.Name is not ("tx.commit" or "tx.rollback")).Reverse()
         : [];
 
-    /// <summary>The publishes and settlements of <see cref="TransactionBefore"/>.</summary>
+    /// <summary>
+    /// Returns the publishes, acks, nacks and rejects that belong to the transaction that is committed at this index.
+    /// </summary>
     public List<Method> Committed(Index index) =>
     [
         .. TransactionBefore(index).Where(step => step.Channel == recording.Steps[index].Channel
@@ -150,11 +171,14 @@ internal sealed class History(Recording recording)
             && _accepted.Exists(policy => policy.Fields.Nested("definition").ContainsKey("alternate-exchange")),
     };
 
-    /// <summary>Whether a channel has changed its prefetch since the consumer of a delivery began.</summary>
+    /// <summary>Whether the channel of a delivery has changed its prefetch after the consumer subscribed.</summary>
     public bool HasNewPrefetch(Method delivery) => _accepted.Skip(_accepted.LastIndexOf(SubscriptionOf(delivery)!))
         .Any(step => step.Name == "basic.qos" && step.Channel == delivery.Channel);
 
-    /// <summary>Whether the queue has had a consumer on a channel with a global prefetch and another consumer.</summary>
+    /// <summary>
+    /// Whether a consumer of the queue has shared a global prefetch with another consumer or <c>basic.get</c> on the same
+    /// channel.
+    /// </summary>
     public bool HasSharedPrefetch(string queue) => _accepted.GroupBy(step => step.Channel).Any(steps =>
         steps.Any(step => step.Fields.Flag("global") && step.Fields.Integer("prefetch-count") > 0)
         && steps.Any(step => step.Name == "basic.consume" && step.Queue == queue)
@@ -164,7 +188,7 @@ internal sealed class History(Recording recording)
     public Method? SubscriptionOf(Method delivery) =>
         _accepted.FindLast(step => step.Name == "basic.consume" && step.ConsumerTag == delivery.ConsumerTag);
 
-    /// <summary>Whether a later consumer of the same queue had a higher priority.</summary>
+    /// <summary>Whether a consumer with a higher priority has subscribed to the same queue after this subscription.</summary>
     public bool WasOutranked(Method subscription) => _accepted.Skip(_accepted.LastIndexOf(subscription)).Any(step =>
         step.Name == "basic.consume" && step.Queue == subscription.Queue
         && step.Arguments.Integer("x-priority") > subscription.Arguments.Integer("x-priority"));

@@ -5,12 +5,16 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>Compares programs on RabbitMQ and on clusters of RaftMQ, and reports the result. Thread-safe.</summary>
-/// <param name="rabbit">Null if all programs are recorded. Then no difference is confirmed or shrunk.</param>
+/// <param name="rabbit">
+/// The address of RabbitMQ. May be null if all programs have recordings. Without RabbitMQ, differences are neither confirmed by
+/// repetition nor shrunk.
+/// </param>
 /// <param name="timeout">See <see cref="Runner.ReplayAsync"/>.</param>
 internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster> clusters, TimeSpan timeout)
 {
     /// <summary>
-    /// The <c>patience</c> of each repetition on RabbitMQ. A race shows with short pauses, a late event with long pauses.
+    /// The argument <c>patience</c> of <see cref="Runner.RecordAsync"/> for each repetition on RabbitMQ. The values vary, because
+    /// short pauses reveal races and long pauses reveal late events.
     /// </summary>
     private static readonly int[] Repeats = [4, 1, 2, 1];
 
@@ -21,7 +25,7 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
     private long _steps;
     private long _comparedSteps;
 
-    /// <summary>Raised for one difference at a time, after the difference was added to <see cref="Differences"/>.</summary>
+    /// <summary>Raised after a difference was added to <see cref="Differences"/>. Never raised concurrently.</summary>
     public event Action<Difference>? Differed;
 
     public Coverage Coverage { get; } = new();
@@ -31,12 +35,12 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
     /// <summary>The number of programs for which RabbitMQ was not deterministic.</summary>
     public int Discarded { get; private set; }
 
-    /// <summary>The number of programs that an allowed difference ended before their last step was compared.</summary>
+    /// <summary>The number of programs whose comparison ended early because of an allowed difference.</summary>
     public int CutShort { get; private set; }
 
     public IReadOnlyList<Difference> Differences => [.. _differences.Select(each => each.Difference)];
 
-    /// <summary>Records a program, and checks that RabbitMQ does the same again.</summary>
+    /// <summary>Records a program on RabbitMQ, and repeats the program to check that the result is always the same.</summary>
     /// <returns>Null if a repetition gives another result.</returns>
     public static async Task<Recording?> RecordRepeatablyAsync(BrokerAddress rabbit, Recording program, int repeats) =>
         await Runner.RecordAsync(rabbit, program, patience: 2) is { } recording
@@ -44,7 +48,8 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
             ? recording
             : null;
 
-    /// <returns>False if the program is discarded.</returns>
+    /// <summary>Runs a program on each cluster of RaftMQ, and compares the result with RabbitMQ's result.</summary>
+    /// <returns>False if the program is discarded because RabbitMQ was not deterministic.</returns>
     public async Task<bool> CompareAsync(Recording program)
     {
         Recording? recording = program.Observations.Count > 0 ? program : await Runner.RecordAsync(rabbit!, program, patience: 1);
@@ -79,8 +84,10 @@ internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster>
         }
     }
 
-    /// <summary>Prints the shortest programs of each signature.</summary>
-    /// <param name="examples">How many programs of each signature to print.</param>
+    /// <summary>
+    /// Groups the differences by <see cref="Difference.Signature"/>, and prints the shortest programs of each group.
+    /// </summary>
+    /// <param name="examples">The number of programs to print for each group.</param>
     /// <param name="shrink">Whether to shrink the programs first. Shrinking needs RabbitMQ.</param>
     /// <param name="withEvents">See <see cref="Difference.Describe"/>.</param>
     public Task PrintDifferencesAsync(TextWriter output, int examples, bool shrink, bool withEvents) => Parallel.ForEachAsync(

@@ -5,8 +5,10 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Comparison;
 
-/// <summary>What a replay has shown.</summary>
-/// <param name="ComparedSteps">Fewer than the steps of the program if a difference ended the replay.</param>
+/// <summary>The result of replaying a recorded program on RaftMQ.</summary>
+/// <param name="ComparedSteps">
+/// The number of compared steps. Less than the length of the program if a difference ended the replay.
+/// </param>
 /// <param name="Hits">The allowed differences that occurred, each with an example.</param>
 /// <param name="Difference">The first difference that is not allowed.</param>
 internal sealed record Verdict(
@@ -17,11 +19,14 @@ internal static class Runner
 {
     private const int MaxRounds = 60;
 
-    /// <summary>A pause in which RaftMQ reads the headers of a dead letter from its log, and routes it.</summary>
+    /// <summary>
+    /// A pause that is long enough for RaftMQ to read the headers of a dead letter from the log and to route the dead letter.
+    /// </summary>
     private const int LateRouteMs = 3 * Setting.ShortTimeMs;
 
     /// <summary>
-    /// How long an allowed difference must last. On a slow machine, a transient state can look like a difference.
+    /// The minimum time for which an observation must differ before it counts as an allowed difference. On a slow machine, a
+    /// transient state can look like a difference.
     /// </summary>
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
 
@@ -63,7 +68,8 @@ internal static class Runner
     }
 
     /// <summary>
-    /// Runs a recorded program. Waits after each step for the recorded observation, so a busy machine causes no failure.
+    /// Replays a recorded program. After each step, waits until the broker shows the recorded observation, so that a busy machine
+    /// causes no false difference.
     /// </summary>
     /// <param name="timeout">How long a differing observation must last to count as a difference.</param>
     public static async Task<Verdict> ReplayAsync(BrokerAddress broker, Recording recording, TimeSpan timeout)
@@ -119,7 +125,7 @@ internal static class Runner
             bool isStable = round > 0 && seen.SequenceEqual(before);
             if (seen.SequenceEqual(recording.Observations[index]))
             {
-                // The last step needs the pause too, because no later step would show a late duplicate.
+                // After the last step, always pause and observe again, because no later step would reveal a late duplicate.
                 if (isStable || (timerPauseMs == 0 && index < recording.Steps.Count - 1))
                 {
                     return null;
@@ -139,12 +145,16 @@ internal static class Runner
         }
     }
 
-    /// <summary>A pause in which every short TTL expires; 0 if the program has had no short TTL up to this step.</summary>
+    /// <summary>
+    /// Returns a pause that is long enough for every short TTL to expire. Returns 0 if the program has used no short TTL up to
+    /// this step.
+    /// </summary>
     private static int TimerPauseMs(Recording program, int index) =>
         program.Steps.Take(index + 1).Any(step => HasShortTime(step.Fields)) ? 3 * Setting.ShortTimeMs : 0;
 
     /// <summary>
-    /// Whether a dead letter may arrive late in a full queue. The count of a full queue does not show the arrival.
+    /// Whether a dead letter may arrive late in a full queue. The message count of a full queue does not change, so an
+    /// observation cannot detect the arrival.
     /// </summary>
     private static bool MayArriveUnseen(History history) => history.MayDelayDeadLetters && history.Queues.Any(history.HasLimit);
 

@@ -22,7 +22,8 @@ internal static class Shrinker
             return isSame;
         }
 
-        // From the end, because a step needs only earlier steps. The last step shows the difference.
+        // Remove steps from the end to the start, because a step depends only on earlier steps. Keep the last step, which shows
+        // the difference.
         foreach (int size in (int[])[4, 1])
         {
             for (int end = Steps().Count - 1; end > 0; end = Math.Min(end - size, Steps().Count - 1))

@@ -1,6 +1,6 @@
 namespace RaftMQ.Conformance.Programs;
 
-// Queues, exchanges, bindings and policies, and the mistakes that clients make.
+// This part of the generator makes the steps for queues, exchanges, bindings and policies, and the invalid requests.
 internal sealed partial class Generator
 {
     private readonly List<Method> _queues = [];
@@ -49,7 +49,7 @@ internal sealed partial class Generator
 
         if (Has(Feature.DeadLetters) && Chance(60))
         {
-            // With any type of exchange, this binding gets the dead letters of the first queue.
+            // This binding matches the dead letters of the first queue, whatever the type of the exchange is.
             string key = _exchanges[0].Fields.Text("type") == "topic" ? "#" : "q0";
             Add(Spare, $"queue.bind queue={NameOf(_queues[^1])} exchange=e0 routing-key={key}");
             _bindings.Add(_steps[^1]);
@@ -88,7 +88,10 @@ internal sealed partial class Generator
             $"arguments={{{Maybe(25, "x-queue-type=classic")} {Settings(Places.ClassicArgument)}}}");
     }
 
-    /// <summary>Valid settings of the program's features, as arguments or as the definition of a policy.</summary>
+    /// <summary>
+    /// Chooses valid settings for the features of the program. Returns the settings as queue arguments or as the definition of a
+    /// policy.
+    /// </summary>
     private string Settings(Places place)
     {
         bool isArgument = (place & Places.Argument) != 0;
@@ -110,7 +113,7 @@ internal sealed partial class Generator
             chosen["overflow"] = "reject-publish";
         }
 
-        // RabbitMQ looks for unused quorum queues only every five seconds.
+        // Use a short expiry only without quorum queues, because RabbitMQ looks for unused quorum queues only every five seconds.
         if (chosen.ContainsKey("expires") && _quorumPercent == 0 && Chance(isArgument ? 15 : 50))
         {
             chosen["expires"] = $"{Setting.ShortTimeMs}";
@@ -128,11 +131,12 @@ internal sealed partial class Generator
             return;
         }
 
-        // RabbitMQ does not define which of two policies with the same priority wins. So each name has its own priorities.
+        // Policies with different names never get the same priority, because RabbitMQ does not define which policy wins a tie.
         int name = _random.Next(3);
         string definition = Settings(place) is { Length: > 0 } some ? some : $"max-length={Word("1 2 3")}";
 
-        // The name of a server-named queue is random, but never ends with a digit. Patterns may rely only on this fact.
+        // The name of a server-named queue is random, but never ends with a digit. Whether a pattern matches must not depend on
+        // the random part.
         string pattern = Word(@".* .* .* """" ^q ^q0$ q1$ ""^q[01]$"" ^(q0|q2|e0)$ ^(?!q1).* \d$ ^e ^(?!amq\.) ^Q 0$");
         string applyTo = Maybe(70, $"apply-to={Word("all queues queues classic_queues quorum_queues exchanges streams")}");
         int priority = name + Pick(-3, 0, 3);
@@ -182,7 +186,7 @@ internal sealed partial class Generator
         }
     }
 
-    /// <summary>Repeats a declaration, often with one change.</summary>
+    /// <summary>Declares an existing queue or exchange again, often with one changed flag or argument.</summary>
     private void Redeclare()
     {
         bool isQueue = _exchanges.Count == 0 || Chance(70);

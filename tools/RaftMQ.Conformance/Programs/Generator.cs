@@ -1,17 +1,17 @@
 namespace RaftMQ.Conformance.Programs;
 
 /// <summary>
-/// What a program may use. Each program gets only a few features, so that they interact often in few steps (Groce et al., "Swarm
-/// Testing", 2012).
+/// The broker features that a generated program may use. Each program gets only a few features, so that these features interact
+/// often within a few steps (Groce et al., "Swarm Testing", 2012).
 /// </summary>
 internal enum Feature
 {
     Lengths, Bytes, Overflow, Times, Expiry, DeadLetters, Strategy, DeliveryLimit, Priorities, SingleActive,
 
-    /// <summary>Each queue sends its dead letters to the next queue, and the last one to the first.</summary>
+    /// <summary>Each queue sends its dead letters to the next queue, and the last queue sends them to the first queue.</summary>
     DeadLetterRing,
 
-    /// <summary>Settings that have no effect that a short program can see.</summary>
+    /// <summary>Settings whose effect a short program cannot observe.</summary>
     Inert,
     Policies, OperatorPolicies, Exchanges, Chains, Alternates, CarbonCopies, Mandatory, Properties, LargeBodies, Bursts,
     Confirms, Transactions, Consumers, CompetingConsumers, ConsumerPriorities, Prefetch, ChangingPrefetch, Recover,
@@ -22,12 +22,15 @@ internal enum Feature
 }
 
 /// <summary>
-/// Makes a program from a seed: declarations, random steps, and a consumer for each queue that drains it. Any sequence of steps
-/// is a valid program, so the generator needs only a rough idea of the broker's state.
+/// Generates a test program from a seed. The program has declarations, random steps, and at the end one consumer for each queue
+/// to drain the queue. Any sequence of steps is a valid program, so the generator tracks the state of the broker only roughly.
 /// </summary>
 internal sealed partial class Generator
 {
-    /// <summary>The channel for declarations and for most mistakes, so that the other channels keep their consumers.</summary>
+    /// <summary>
+    /// The channel for declarations and for most invalid requests. An error then closes only this channel, and the other channels
+    /// keep their consumers.
+    /// </summary>
     private const int Spare = 4;
 
     private readonly Random _random;
@@ -44,7 +47,7 @@ internal sealed partial class Generator
 
     private Generator(int seed)
     {
-        // Random gives similar sequences for neighbouring seeds.
+        // Scramble the seed, because Random gives similar sequences for neighbouring seeds.
         _random = new Random((int)((ulong)seed * 0x9E3779B97F4A7C15 >> 33));
         _features = [.. Enum.GetValues<Feature>().Where(feature => Chance(PercentOf(feature)))];
         Imply(Feature.Strategy, Feature.DeadLetters, Feature.Overflow);
@@ -64,7 +67,7 @@ internal sealed partial class Generator
         _quorumPercent = Has(Feature.Strategy) || Has(Feature.DeliveryLimit) ? Pick(100, 60) : Pick(0, 0, 0, 0, 100, 50);
     }
 
-    /// <summary>The same seed gives the same program.</summary>
+    /// <summary>Generates a program. The same seed always gives the same program.</summary>
     public static Recording Generate(int seed) => new($"{seed}", new Generator(seed).Build(), []);
 
     private static int PercentOf(Feature feature) => feature switch
@@ -127,7 +130,7 @@ internal sealed partial class Generator
         (Weight(Feature.Mistakes, 10), MakeMistake),
     ];
 
-    /// <summary>Sets the modes of a new channel.</summary>
+    /// <summary>Adds the steps that set up a new channel: transactions or confirms, and the prefetch.</summary>
     private void Prepare(int channel)
     {
         if (Has(Feature.Transactions) && (channel == 1 || Chance(30)))
@@ -165,7 +168,8 @@ internal sealed partial class Generator
     }
 
     /// <summary>
-    /// A worker rejects a message several times, and follows the message through the ring of dead-letter queues.
+    /// Adds steps that publish a message and reject it one or more times. The message is either requeued, or is received again
+    /// from the next queue in the ring of dead-letter queues.
     /// </summary>
     private void FailRepeatedly()
     {

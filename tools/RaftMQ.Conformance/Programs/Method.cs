@@ -4,10 +4,10 @@ namespace RaftMQ.Conformance.Programs;
 /// One line of a recording: a step of the client, or an event from the broker. Most are AMQP methods, such as <c>1 basic.get
 /// queue=q0 no-ack</c>. A missing field is false, 0 or empty.
 /// </summary>
-/// <param name="Channel">0 for the management API and for the state of a queue.</param>
+/// <param name="Channel">The AMQP channel number; 0 for the management API and for the state of a queue.</param>
 internal sealed record Method(int Channel, string Name, Table Fields)
 {
-    /// <summary>The event with the counts of a queue after a step.</summary>
+    /// <summary>The name of the event that reports the message count and the consumer count of a queue after a step.</summary>
     public const string QueueState = "queue.state";
 
     private string? _text;
@@ -39,7 +39,9 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public long Messages => Fields.Integer("messages");
 
-    /// <summary>Empty unless the method is the delivery of a dead letter.</summary>
+    /// <summary>
+    /// The queue that last dead-lettered the message. Empty unless the method is the delivery of a dead letter.
+    /// </summary>
     public string LastDeathQueue => Headers.Text("x-last-death-queue");
 
     public Table Arguments => Fields.Nested("arguments");
@@ -53,7 +55,10 @@ internal sealed record Method(int Channel, string Name, Table Fields)
             ? new Method(number, name, Table.Parse(rest.FirstOrDefault() ?? ""))
             : throw new FormatException($"\"{line}\" does not begin with a channel number and a method");
 
-    /// <summary>Whether two deliveries may be of different messages. Copies of an empty message cannot be told apart.</summary>
+    /// <summary>
+    /// Whether two deliveries may contain different messages. Always true for an empty body, because the body is what identifies
+    /// a message.
+    /// </summary>
     public bool MayBeAnotherThan(Method other) => Body == "" || Body != other.Body;
 
     public Method With(Table fields) => new(Channel, Name, fields);

@@ -3,13 +3,13 @@ using System.IO.Compression;
 namespace RaftMQ.Conformance.Programs;
 
 /// <summary>A program, and what a client saw after each of its steps.</summary>
-/// <param name="Name">The seed of a generated program.</param>
+/// <param name="Name">The name of the program. For a generated program, the name is the seed.</param>
 /// <param name="Observations">One list of events for each step; no lists if the program has not run yet.</param>
 internal sealed record Recording(string Name, IReadOnlyList<Method> Steps, IReadOnlyList<IReadOnlyList<Method>> Observations)
 {
     private const string Heading = "program ";
 
-    /// <summary>Reads a text file, which is compressed with Brotli if its name ends in <c>.br</c>.</summary>
+    /// <summary>Reads recordings from a text file. A file whose name ends in <c>.br</c> is compressed with Brotli.</summary>
     /// <exception cref="FormatException">A line is neither a heading, a step nor an indented event.</exception>
     public static List<Recording> Load(string path)
     {
@@ -18,6 +18,7 @@ internal sealed record Recording(string Name, IReadOnlyList<Method> Steps, IRead
         return [.. ("\n" + reader.ReadToEnd()).Split("\n" + Heading).Skip(1).Select(text => Parse(Heading + text))];
     }
 
+    /// <summary>Parses the text of one recording.</summary>
     /// <inheritdoc cref="Load"/>
     public static Recording Parse(string text)
     {

@@ -1,6 +1,6 @@
 namespace RaftMQ.Conformance.Programs;
 
-/// <summary>Where RabbitMQ 4.2 accepts a setting.</summary>
+/// <summary>The places in which RabbitMQ 4.2 accepts a setting.</summary>
 [Flags]
 internal enum Places
 {
@@ -13,14 +13,15 @@ internal enum Places
 }
 
 /// <summary>A queue argument or policy key of RabbitMQ 4.2. The settings of streams are omitted.</summary>
-/// <param name="Key">The policy key. The argument has the prefix <c>x-</c>.</param>
-/// <param name="Feature">The programs that use the setting.</param>
-/// <param name="Valid">Usual values, separated by spaces. A repeated value is more likely.</param>
-/// <param name="Odd">Values at and beyond the bounds, and of other types.</param>
+/// <param name="Key">The policy key. The name of the queue argument is this key with the prefix <c>x-</c>.</param>
+/// <param name="Feature">The feature that a program must have to use the setting.</param>
+/// <param name="Valid">Typical valid values, separated by spaces. A value that is listed twice is chosen more often.</param>
+/// <param name="Odd">Unusual values: at and beyond the bounds, or of a wrong type.</param>
 internal sealed record Setting(string Key, Feature Feature, Places Places, string Valid, string Odd)
 {
     /// <summary>
-    /// The only duration between 0 and one hour that programs use. A step ends only after this time has passed.
+    /// The short TTL or expiry time that programs use. All their other durations are 0 or at least one hour. The runner waits
+    /// longer than this time after each step, so a short timer always expires within its step.
     /// </summary>
     public const int ShortTimeMs = 20;
 
@@ -59,7 +60,10 @@ internal sealed record Setting(string Key, Feature Feature, Places Places, strin
         new("unknown", Feature.Inert, Places.Argument, "1 text", "null [1] {a=1}"),
     ];
 
-    /// <summary>Whether a value is a time that ends within a step. The expiration of a message is a string.</summary>
+    /// <summary>
+    /// Whether a value is a duration that expires within one step. The value may be a string, because the property
+    /// <c>expiration</c> of a message is a string.
+    /// </summary>
     public static bool IsShortTime(object? value) =>
         (value is string text && long.TryParse(text, out long parsed) ? parsed : (value as TypedInteger)?.Value ?? value)
         is long and >= 0L and <= (long)ShortTimeMs;

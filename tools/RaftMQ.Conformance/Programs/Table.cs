@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Conformance.Programs;
 
-/// <summary>An integer or timestamp of another AMQP type than the signed 64-bit <c>l</c>. Its text is <c>5:I</c>.</summary>
+/// <summary>
+/// An integer or timestamp with an explicit AMQP field type, written for example as <c>5:I</c>. The default type <c>l</c>
+/// (signed, 64 bits) is represented by a plain long.
+/// </summary>
 internal sealed record TypedInteger(char Type, long Value);
 
 /// <summary>
@@ -35,17 +38,17 @@ internal sealed partial class Table : OrderedDictionary<string, object?>
         _ => $"{value}",
     };
 
-    /// <summary>False if the field is missing.</summary>
+    /// <summary>Returns a boolean field, or false if the field is missing.</summary>
     public bool Flag(string name) => this.GetValueOrDefault(name) is true;
 
-    /// <summary>0 if the field is missing or not an integer.</summary>
+    /// <summary>Returns an integer field, or 0 if the field is missing or not an integer.</summary>
     public long Integer(string name) =>
         this.GetValueOrDefault(name) switch { long value => value, TypedInteger typed => typed.Value, _ => 0 };
 
-    /// <summary>Empty if the field is missing or not a string.</summary>
+    /// <summary>Returns a string field, or an empty string if the field is missing or not a string.</summary>
     public string Text(string name) => this.GetValueOrDefault(name) as string ?? "";
 
-    /// <summary>Empty if the field is missing or not a table.</summary>
+    /// <summary>Returns a nested table, or an empty table if the field is missing or not a table.</summary>
     public Table Nested(string name) => this.GetValueOrDefault(name) as Table ?? [];
 
     public Table With(string name, object? value) => new(this) { [name] = value };

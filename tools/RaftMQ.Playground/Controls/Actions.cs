@@ -33,7 +33,9 @@ internal sealed class Actions
 
     public Traffic Traffic { get; }
 
-    /// <summary>Returns a delegate that executes an action. The delegate must run as an event of the cluster.</summary>
+    /// <summary>
+    /// Returns a delegate that executes an action. The caller must schedule the delegate as an event of the simulated cluster.
+    /// </summary>
     /// <exception cref="FormatException">There is no such action.</exception>
     public Action Parse(string text) => text.Split('.') switch
     {
@@ -54,7 +56,9 @@ internal sealed class Actions
         _ => throw new FormatException($"\"{text}\" is not an action; docs/guides/playground.md lists them"),
     };
 
-    /// <summary>Call this after each event.</summary>
+    /// <summary>
+    /// Lets the clients and the operator react to the new state of the cluster. Call this method after each event.
+    /// </summary>
     public void Update()
     {
         _calls.Update();

@@ -7,7 +7,7 @@ namespace RaftMQ.Playground.Controls;
 /// <summary>One request of a client to one process.</summary>
 internal sealed class ClientCall
 {
-    /// <summary>How long clients wait for a reply, in microseconds.</summary>
+    /// <summary>The timeout of a client request, in microseconds.</summary>
     public const long PatienceUs = 1_000_000;
 
     /// <summary>The name of the client in the picture.</summary>
@@ -24,10 +24,10 @@ internal sealed class ClientCall
     /// <summary>Called with the result, or with null if no reply arrives.</summary>
     public required Action<OperationResult?> OnEnded { get; init; }
 
-    /// <summary>When the request times out, in simulated microseconds.</summary>
+    /// <summary>The time at which the request times out, in simulated microseconds.</summary>
     public required long GivesUpAt { get; init; }
 
-    /// <summary>The reply, while it is in flight.</summary>
+    /// <summary>The reply as a message in the picture; null until the node has sent the reply.</summary>
     public Flight? Reply { get; set; }
 
     public bool IsConnected => Process.Node.Process == Process;

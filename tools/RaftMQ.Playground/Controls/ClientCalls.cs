@@ -13,7 +13,8 @@ internal sealed class ClientCalls(SimulatedCluster cluster, Flights flights)
     private readonly List<ClientCall> _open = [];
 
     /// <summary>
-    /// The process that a client connects to: the leader, to keep the picture simple, or any member if there is no leader.
+    /// Returns the process that a client connects to. This is the leader, which keeps the picture simple. If there is no leader,
+    /// any running member is used.
     /// </summary>
     public SimulatedProcess? Pick() => cluster.Nodes.Select(node => node.Process)
         .Where(process => process is { IsPaused: false, Replica.IsMember: true })

@@ -11,8 +11,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Controls;
 
 /// <summary>
-/// Receives one message at a time, like <c>basic.get</c> of AMQP. The consumer holds the message until the message is accepted or
-/// the connection ends. Each message has its own session.
+/// A consumer that receives one message at a time, like <c>basic.get</c> of AMQP. The consumer holds the message until it accepts
+/// the message or its connection ends. The consumer uses a new session for each message.
 /// </summary>
 /// <param name="index">0 for consumer A, 1 for B.</param>
 internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls calls, Journal journal)
@@ -29,7 +29,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
 
     public string? Body => Held is { } held ? BodyOf(held) : null;
 
-    /// <summary>The sessions of A have even ids, and the sessions of B have odd ids.</summary>
+    /// <summary>Returns the name of the consumer that owns a session: A for an even session id, and B for an odd id.</summary>
     public static string NameOf(uint session) => session % 2 == 0 ? "A" : "B";
 
     /// <summary>Requests a message. Restarts the consumer if it is dead.</summary>
@@ -120,7 +120,10 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
         Finish(state, why);
     }
 
-    /// <summary>The node notices the closed connection, as the AMQP port does.</summary>
+    /// <summary>
+    /// Ends the session after the network delay, as the AMQP server does when it notices a closed connection. Retries until the
+    /// request succeeds or the process ends.
+    /// </summary>
     private void EndSessionSoon(SimulatedProcess process, uint session) => cluster.At(cluster.Now + ManualPlayback.DelayUs, () =>
     {
         var request = new PendingOperation(QueueRequest.Of(new EndSession(session, Lost: true)));

@@ -8,7 +8,10 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
 {
     private const long SlowUs = 60_000;
 
-    /// <param name="state">"ok", "slow", "cut", or "oneway": only the messages of the first node arrive.</param>
+    /// <param name="state">
+    /// "ok", "slow", "cut" or "oneway". With "oneway", only the messages from <paramref name="from"/> to <paramref name="to"/>
+    /// arrive.
+    /// </param>
     public void Set(int from, int to, string state)
     {
         Change(from, to, state);
@@ -20,7 +23,7 @@ internal sealed class Links(SimulatedCluster cluster, Journal journal)
         });
     }
 
-    /// <summary>Cuts every link between these nodes and the others.</summary>
+    /// <summary>Cuts every link between the given nodes and the other nodes.</summary>
     public void Split(SimulatedNode[] side)
     {
         foreach (SimulatedNode inside in side)

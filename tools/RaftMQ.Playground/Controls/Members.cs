@@ -22,7 +22,9 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
     /// <summary>The nodes in the picture.</summary>
     public List<SimulatedNode> Shown { get; } = [];
 
-    /// <summary>Whether an unused node is left.</summary>
+    /// <summary>
+    /// Whether a node can be added. The simulated cluster has a fixed number of nodes, and each is added only once.
+    /// </summary>
     public bool CanAdd => _used < cluster.Nodes.Count;
 
     /// <summary>Starts the nodes of the first configuration.</summary>
@@ -79,7 +81,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         }
     }
 
-    /// <summary>Switches a node off when the cluster has removed it.</summary>
+    /// <summary>Switches a node off after the cluster has removed the node from its configuration.</summary>
     public void Update()
     {
         if (_leaving.Count > 0 && _leaving.Find(HasLeft) is { } node)
@@ -103,7 +105,10 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
         return Shown[^1];
     }
 
-    /// <summary>Retries until the leader accepts or refuses the change. The request is idempotent.</summary>
+    /// <summary>
+    /// Asks the leader for a membership change, and retries until the change is done or refused, or no attempts are left. Retries
+    /// are safe because the request is idempotent.
+    /// </summary>
     private void Ask(ClusterChange change, int attemptsLeft)
     {
         var request = new PendingChange(change);

@@ -11,7 +11,7 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Controls;
 
 /// <summary>
-/// Publishes the messages m1, m2 and so on. Without a confirm, the publisher retries with the same idempotency key.
+/// Publishes the messages m1, m2 and so on. If no confirm arrives, the publisher retries with the same idempotency key.
 /// </summary>
 internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Journal journal)
 {
@@ -23,10 +23,10 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
 
     public List<Publication> Publications { get; } = [];
 
-    /// <summary>The number of publications that are neither confirmed nor abandoned.</summary>
+    /// <summary>The number of messages for which the publisher still waits for a confirm.</summary>
     public int Waiting { get; private set; }
 
-    /// <summary>In this queue a requeued message is ready at once, and is never parked.</summary>
+    /// <summary>Declares the queue. With its settings, a requeued message is ready again at once, and is never parked.</summary>
     public void DeclareQueue() => calls.Pick()?.Post(new RequestInput(
         new PendingOperation(QueueRequest.Of(new DeclareQueue(Queue, new QueueSettings { RetryDelayMs = 0, MaxFailures = 0 })))
         {
@@ -104,6 +104,6 @@ internal sealed class Publication(string name, bool repeats)
 
     public int Attempts { get; set; }
 
-    /// <summary>The log index in the confirm; 0 without a confirm.</summary>
+    /// <summary>The index of the message's log entry, as reported by the confirm; 0 if the message is not confirmed.</summary>
     public ulong Entry { get; set; }
 }

@@ -2,7 +2,9 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Controls;
 
-/// <summary>Lets the clients publish, receive and accept automatically, in turn.</summary>
+/// <summary>
+/// Generates automatic traffic: at a fixed interval, the clients take turns to publish, receive and accept a message.
+/// </summary>
 internal sealed class Traffic(SimulatedCluster cluster, Publisher publisher, Consumer[] consumers)
 {
     private const long IntervalUs = 60_000;

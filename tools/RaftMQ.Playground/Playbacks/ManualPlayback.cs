@@ -43,7 +43,7 @@ internal sealed class ManualPlayback : Playback
 
     public override StoryPlayer? Story => _address.Story is null ? null : _player;
 
-    /// <summary>Whether the visitor has taken over from the story.</summary>
+    /// <summary>Whether an action of the visitor has been executed. The story does not continue after such an action.</summary>
     public bool HasLeftStory => _actionsDone > 0;
 
     public override bool IsStopped =>

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Playground.Playbacks;
 
 /// <summary>
-/// A simulated cluster that only goes forward. A moment is all events with the same time, and a playback stops only between two
-/// moments. So the result does not depend on where the playback has stopped before.
+/// Moves a simulated cluster forward in time. All events with the same time form a <em>moment</em>, and a playback stops only
+/// between two moments. So the result does not depend on where the playback has stopped before.
 /// </summary>
 internal abstract class Playback
 {
@@ -29,13 +29,15 @@ internal abstract class Playback
 
     public Narrator Narrator { get; }
 
-    /// <summary>The time in microseconds. May be later than the last event.</summary>
+    /// <summary>The current simulated time, in microseconds. It may be later than the time of the last event.</summary>
     public long Now { get; private set; }
 
-    /// <summary>The earliest time that the visitor sees; null until that time is reached.</summary>
+    /// <summary>
+    /// The time at which the hidden preparation ends and the visitor starts to see the cluster; null during the preparation.
+    /// </summary>
     public long? Start { get; protected set; }
 
-    /// <summary>Counts all changes except the passing of time.</summary>
+    /// <summary>A counter that grows whenever the state changes. The counter stays the same if only time passes.</summary>
     public long Changes { get; protected set; }
 
     /// <summary>The address that reproduces the current state.</summary>
@@ -52,7 +54,10 @@ internal abstract class Playback
     public static Playback Of(Address address) =>
         address.Run is { } run ? new SimulatorPlayback(run) : new ManualPlayback(address);
 
-    /// <summary>Handles some moments, and never stops before <see cref="Start"/>.</summary>
+    /// <summary>
+    /// Advances towards the target time by at most <paramref name="moments"/> moments. The target and the goal are ignored until
+    /// <see cref="Start"/> is reached.
+    /// </summary>
     /// <returns>Whether the playback has reached the target time or the goal, or cannot continue.</returns>
     public bool Advance(long target, Func<bool>? isAtGoal, int moments)
     {
@@ -79,7 +84,7 @@ internal abstract class Playback
     /// <summary>Adds an action of the visitor at the current time.</summary>
     public abstract void Record(string action);
 
-    /// <summary>Does what is due between two moments, such as the actions of a story.</summary>
+    /// <summary>Called between two moments to execute the work that is due, such as the actions of a story.</summary>
     protected virtual void Act()
     {
     }
@@ -108,6 +113,6 @@ internal abstract class Playback
         Changes++;
     }
 
-    /// <summary>An exception counts as a failure of the simulation, as in the simulator.</summary>
+    /// <summary>Reports an exception as a failure of the simulation, as the simulator does.</summary>
     protected void ReportInternalError(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
 }

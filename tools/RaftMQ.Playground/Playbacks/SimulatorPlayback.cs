@@ -18,7 +18,7 @@ internal sealed class SimulatorPlayback : Playback
 
     public override Address Address { get; }
 
-    /// <summary>The cluster after its last event; null until the simulation has ended.</summary>
+    /// <summary>The frame that shows the cluster after its last event; null until the simulation has ended.</summary>
     public Frame? LastPicture { get; private set; }
 
     public override bool IsStopped => _run.HasEnded || Cluster.Findings.First is not null;
@@ -27,8 +27,8 @@ internal sealed class SimulatorPlayback : Playback
         throw new FormatException("a run of the simulator takes no actions; choose \"Free play\" instead");
 
     /// <summary>
-    /// The final checks are part of the trace hash, even after a failure. They switch all nodes off, so the picture is taken
-    /// first.
+    /// Runs the final checks when the simulation has ended. The checks run even after a failure, because they are part of the
+    /// trace hash. They switch all nodes off, so the last frame is saved first.
     /// </summary>
     protected override void Act()
     {

@@ -56,7 +56,7 @@ internal static class ElectionStories
 
     private static string Timers(Scene scene) => $"The timers have {scene.TimerMs(2)} ms and {scene.TimerMs(3)} ms left";
 
-    /// <summary>The difference between the two shortest election timers of the followers.</summary>
+    /// <summary>Returns the difference between the two shortest election timers of the followers, in milliseconds.</summary>
     private static long LeadMs(Scene scene) =>
         scene.Active.Where(node => node != 1).Select(scene.TimerMs).Order().ToArray() is [var first, var second, ..]
             ? second - first : 0;

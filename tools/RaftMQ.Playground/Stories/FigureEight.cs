@@ -1,8 +1,8 @@
 namespace RaftMQ.Playground.Stories;
 
 /// <summary>
-/// Figure 8 of the paper (§5.4.2). Cut links decide who can win each election. A message carries one entry here, so that an old
-/// entry can arrive without the new leader's own entry.
+/// The story of Figure 8 in the Raft paper (§5.4.2). The story cuts links to control which node can win each election. Each
+/// AppendEntries message carries only one entry, so that an old entry can arrive without the no-op entry of the new leader.
 /// </summary>
 internal static class FigureEight
 {

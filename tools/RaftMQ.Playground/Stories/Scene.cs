@@ -5,22 +5,24 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Playground.Stories;
 
-/// <summary>What stories may read of the cluster. Nodes are named by their ids.</summary>
+/// <summary>
+/// The view of the cluster that stories use for their conditions and claims. Nodes are identified by their ids.
+/// </summary>
 internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights flights)
 {
     public long Now => cluster.Now;
 
-    /// <summary>The nodes that run and are not paused.</summary>
+    /// <summary>The ids of the nodes that are running and not paused.</summary>
     public int[] Active => [.. actions.Members.Shown.Where(node => node.Process is { IsPaused: false }).Select(node => node.Id)];
 
-    /// <summary>The active node that is leader in the latest term; 0 for none.</summary>
+    /// <summary>The id of the active node that is leader in the latest term; 0 if there is no leader.</summary>
     public int Leader => SimulatedCluster.LeaderOf(actions.Members.Shown.Where(node => node.Process is { IsPaused: false }))?.Id
         ?? 0;
 
     /// <summary>Whether no message is in flight.</summary>
     public bool IsQuiet => !flights.UnderWay.Any();
 
-    /// <summary>Whether all active nodes have applied the whole log of a leader.</summary>
+    /// <summary>Whether there is a leader, and all active nodes have applied its whole log.</summary>
     public bool IsInSync => Leader is > 0 and var leader && Active.All(node =>
         Core(node).Log.Last == Core(leader).Log.Last && cluster.Nodes[node].Replica!.AppliedIndex.Value == Last(leader));
 
@@ -46,10 +48,10 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
         return Now + lengthUs;
     }
 
-    /// <summary>The publication of m1, m2 and so on.</summary>
+    /// <summary>Returns the publisher's record of a message: number 1 for m1, 2 for m2, and so on.</summary>
     public Publication Message(int number) => actions.Publisher.Publications[number - 1];
 
-    /// <summary>The core of a node that runs.</summary>
+    /// <summary>Returns the Raft core of a node. The node must be running.</summary>
     public RaftCore Core(int node) => cluster.Nodes[node].Replica!.Core;
 
     public string RoleOf(int node) => cluster.Nodes[node].Replica is { } replica ? NodeViews.RoleOf(replica) : "down";
@@ -66,11 +68,13 @@ internal sealed class Scene(SimulatedCluster cluster, Actions actions, Flights f
 
     public ulong StateHash(int node) => cluster.Nodes[node].Replica!.Machine.StateHash;
 
-    /// <summary>What a leader knows to be on the disk of a follower.</summary>
+    /// <summary>Returns the match index that a leader has for a follower; 0 if the leader does not know the follower.</summary>
     public ulong Match(int leader, int follower) =>
         Core(leader).Peers.TryGetValue(new NodeId((uint)follower), out PeerProgress? peer) ? peer.MatchIndex.Value : 0;
 
-    /// <summary>The nodes that have an entry on disk, such as "1 2". Includes nodes that are down.</summary>
+    /// <summary>
+    /// Returns the ids of the nodes that have the given entry on disk, such as "1 2". Includes nodes that are down.
+    /// </summary>
     public string Holders(ulong index, ulong term) => string.Join(' ', Storing(index, term));
 
     public int[] Storing(ulong index, ulong term) =>

@@ -1,6 +1,9 @@
 namespace RaftMQ.Playground.Stories;
 
-/// <summary>One sentence of a story, with the moves that make it true.</summary>
+/// <summary>
+/// One step of a story: a sentence for the visitor, and the moves that make the cluster do what the sentence says. Each method
+/// adds moves to the step.
+/// </summary>
 internal sealed class Step(string sentence)
 {
     public string Sentence => sentence;
@@ -14,23 +17,23 @@ internal sealed class Step(string sentence)
         return this;
     }
 
-    /// <summary>Waits for a condition, at the visitor's speed.</summary>
+    /// <summary>Waits for a condition, at the playback speed that the visitor has chosen.</summary>
     public Step Watch(Func<Scene, bool> until) => Add(new Move { Until = until });
 
-    /// <summary>Waits for a condition. The page runs faster, because little happens.</summary>
+    /// <summary>Waits for a condition in fast-forward. Use this method for periods in which little happens.</summary>
     public Step Await(Func<Scene, bool> until) => Add(new Move { Until = until, IsFast = true });
 
-    /// <summary>Waits for a time, in microseconds, at the visitor's speed.</summary>
+    /// <summary>Waits for the given number of microseconds, at the playback speed that the visitor has chosen.</summary>
     public Step WatchFor(long lengthUs)
     {
         long end = 0;
         return Remember(scene => end = scene.StopIn(lengthUs)).Watch(scene => scene.Now >= end);
     }
 
-    /// <summary>Reads a value for later moves.</summary>
+    /// <summary>Calls a function that saves a value from the scene for use in later moves.</summary>
     public Step Remember(Action<Scene> read) => Add(new Move { Read = read });
 
-    /// <summary>Checks a claim, and shows it with the result.</summary>
+    /// <summary>Checks a statement about the cluster. The page shows the statement, and whether it is true.</summary>
     public Step Claim(Func<Scene, string> text, Func<Scene, bool> holds) => Add(new Move { Claim = (text, holds) });
 
     /// <inheritdoc cref="Claim(Func{Scene, string}, Func{Scene, bool})"/>
@@ -43,7 +46,7 @@ internal sealed class Step(string sentence)
     }
 }
 
-/// <summary>An action, a wait, a read or a claim.</summary>
+/// <summary>The smallest part of a story: executes an action, waits for a condition, saves a value, or checks a claim.</summary>
 internal sealed record Move
 {
     public string? Action { get; init; }

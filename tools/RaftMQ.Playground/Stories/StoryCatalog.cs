@@ -14,6 +14,6 @@ internal static class StoryCatalog
     public static Story Find(string name) => All().FirstOrDefault(story => story.Name == name) ?? throw new FormatException(
         $"there is no story \"{name}\"; use one of {string.Join(", ", All().Select(story => story.Name))}");
 
-    /// <summary>A story without steps.</summary>
+    /// <summary>Returns the story for free play, which has no steps.</summary>
     public static Story FreePlay(Address address) => new(string.Empty, string.Empty, address.Nodes) { Seed = address.Seed };
 }

@@ -16,11 +16,12 @@ internal sealed class StoryPlayer(Story story, Scene scene, Action<string> execu
     /// <summary>The current step, from 1; 0 during the preparation.</summary>
     public int Step { get; private set; }
 
-    /// <summary>The story stops at the end of this step.</summary>
+    /// <summary>The number of the step after which the story stops.</summary>
     public int LastStep { get; set => field = Math.Clamp(value, Math.Min(1, story.Steps.Length), story.Steps.Length); }
 
     public bool IsAtEndOfStep => Step == LastStep && _move == _current.Moves.Count;
 
+    /// <summary>Executes the moves of the preparation that are due.</summary>
     /// <returns>Whether the preparation is complete.</returns>
     public bool Prepare()
     {
@@ -28,6 +29,7 @@ internal sealed class StoryPlayer(Story story, Scene scene, Action<string> execu
         return _move == _current.Moves.Count;
     }
 
+    /// <summary>Executes the moves that are due, and continues with the next steps up to <see cref="LastStep"/>.</summary>
     /// <returns>Whether anything has changed.</returns>
     public bool Act()
     {

@@ -16,7 +16,8 @@ internal sealed class EntryTexts(SimulatedCluster cluster)
     private readonly Dictionary<(ulong Index, ulong Term), EntryView> _known = [];
 
     /// <summary>
-    /// The body of a message if the body is a short name; otherwise null, as for the messages of the simulator.
+    /// Returns the body of a message as text if the body is a short name such as "m1". Returns null for other bodies, such as
+    /// those that the simulator generates.
     /// </summary>
     public static string? NameOf(ReadOnlySpan<byte> body) =>
         body is [(byte)'m', _, ..] && body.Length <= MaxBodyBytes && !body[1..].ContainsAnyExceptInRange((byte)'0', (byte)'9')

@@ -2,7 +2,9 @@ using RaftMQ.Simulation.Histories;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>Says which invariant is broken, and which nodes the finding names.</summary>
+/// <summary>
+/// Describes a failed check for the page: which invariant is broken, and which nodes the error message mentions.
+/// </summary>
 internal static class Failures
 {
     public static FailureView Of(Finding finding, NodeView[] nodes)
@@ -11,12 +13,14 @@ internal static class Failures
         string words = $" {string.Join(' ', message.Split([' ', ',', '.', ':', ';', '(', ')', '\'']))} ";
         bool Has(string text) => words.Contains(text, StringComparison.Ordinal);
 
-        // A finding writes "node 3", "leader 3", or a server such as "3/9f1c".
+        // The message mentions a node as "node 3", as "leader 3", or by a server id such as "3/9f1c".
         bool Names(int id) => Has($" node {id} ") || Has($" leader {id} ") || Has($" {id}/");
         return new(finding.Invariant, TitleOf(finding.Invariant), message, [.. nodes.Select(node => node.Id).Where(Names)]);
     }
 
-    /// <summary>An invariant of docs/internals/testing.md in one line; otherwise null.</summary>
+    /// <summary>
+    /// Returns a one-line description of an invariant in docs/internals/testing.md, or null for an unknown name.
+    /// </summary>
     public static string? TitleOf(string invariant) => invariant switch
     {
         "I1" => "There is at most one leader per term",

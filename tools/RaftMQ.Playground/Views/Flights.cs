@@ -54,7 +54,10 @@ internal sealed class Flights
         }
     }
 
-    /// <summary>Status reports and notices are not shown. They are not part of Raft.</summary>
+    /// <summary>
+    /// Returns the kind and the label of a message in the picture, or null if the message is not shown. Status reports and
+    /// notices are not shown, because they are not part of Raft.
+    /// </summary>
     private (string Kind, string Label)? Describe(PeerMessage message) => message switch
     {
         BatchMessage => ("request", "forward"),

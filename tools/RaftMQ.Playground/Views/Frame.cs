@@ -1,8 +1,8 @@
 namespace RaftMQ.Playground.Views;
 
 /// <summary>
-/// Everything that the page shows at one time. Times are simulated microseconds. The scripts in RaftMQ.Playground.Browser read it
-/// as JSON.
+/// Everything that the page shows at one time. All times are in simulated microseconds. The scripts in RaftMQ.Playground.Browser
+/// get the frame as JSON.
 /// </summary>
 internal sealed record Frame
 {
@@ -11,7 +11,7 @@ internal sealed record Frame
 
     public required long Start { get; init; }
 
-    /// <summary>The latest time that the visitor has seen, also before going back.</summary>
+    /// <summary>The latest time that the visitor has reached. It does not decrease when the visitor goes back.</summary>
     public long Furthest { get; init; }
 
     public required bool IsStopped { get; init; }
@@ -23,7 +23,7 @@ internal sealed record Frame
 
     public required EntryView[] Entries { get; init; }
 
-    /// <summary>The directions of links that have a fault.</summary>
+    /// <summary>The links that are cut or slow. Each direction of a link is a separate element.</summary>
     public required LinkView[] Links { get; init; }
 
     public required Flight[] Flights { get; init; }
@@ -32,7 +32,7 @@ internal sealed record Frame
 
     public required Note[] Notes { get; init; }
 
-    /// <summary>Null when the page replays a simulation.</summary>
+    /// <summary>The state of the publisher and the consumers; null when the page replays a simulation.</summary>
     public ClientsView? Clients { get; init; }
 
     public StoryView? Story { get; init; }
@@ -45,7 +45,7 @@ internal sealed record Frame
     public string? Trace { get; init; }
 }
 
-/// <summary>A node. For a node that is down, the view shows the contents of the disk.</summary>
+/// <summary>The state of a node. For a node that is down, the view shows the contents of the disk.</summary>
 internal sealed record NodeView(int Id, string State, string Role, ulong Term)
 {
     public ulong Base { get; init; }
@@ -54,7 +54,7 @@ internal sealed record NodeView(int Id, string State, string Role, ulong Term)
 
     public ulong Commit { get; init; }
 
-    /// <summary>The terms of the shown entries; 0 where the log has none.</summary>
+    /// <summary>The term of each shown log entry; 0 at an index where the log has no entry.</summary>
     public ulong[] Terms { get; init; } = [];
 
     public int Votes { get; init; }

@@ -1,6 +1,6 @@
 namespace RaftMQ.Playground.Views;
 
-/// <summary>A <see cref="Frame"/> as JSON, with the names of its properties.</summary>
+/// <summary>Writes a <see cref="Frame"/> as JSON. The JSON names are the property names in camel case.</summary>
 internal static class FrameJson
 {
     public static string Of(Frame frame) => new JsonText().Object(null, frame, Write).ToString();

@@ -29,7 +29,9 @@ internal static class Frames
         };
     }
 
-    /// <summary>A frame without the result and the trace.</summary>
+    /// <summary>
+    /// Builds the part of a frame that shows the cluster, without the simulation result, the failure and the trace.
+    /// </summary>
     public static Frame PictureOf(Playback playback)
     {
         SimulatedCluster cluster = playback.Cluster;
@@ -53,7 +55,7 @@ internal static class Frames
         };
     }
 
-    /// <summary>The queues after the last entry that any node has applied.</summary>
+    /// <summary>Returns the state of the queues after the latest log entry that any node has applied.</summary>
     public static QueueView[] QueuesOf(SimulatedCluster cluster) => cluster.Model.Cluster is not { } history ? []
         : [.. history.Reference.Machine.Queues().Take(MaxQueues).Select(queue => new QueueView(
             queue.Name.ToString(), queue.Ready + queue.Isolated, queue.Held, queue.Counters.Accepted,

@@ -41,7 +41,7 @@ internal sealed class Journal(SimulatedCluster cluster)
 /// <summary>One sentence of the journal.</summary>
 internal sealed record Note(int Number, long At, string Kind, string Text);
 
-/// <summary>The kinds of notes. They are classes in the style sheet.</summary>
+/// <summary>The kinds of notes. Each value is also the name of a CSS class.</summary>
 internal static class NoteKind
 {
     public const string Election = "election";

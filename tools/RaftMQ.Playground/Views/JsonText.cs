@@ -10,7 +10,7 @@ internal sealed class JsonText
 {
     private readonly StringBuilder _text = new(4_096);
 
-    /// <summary>Writes a property, or without a name an element of an array.</summary>
+    /// <summary>Writes a property. If the name is null, writes an element of an array.</summary>
     public JsonText Number(string? name, long value) => Raw(name, value.ToString(CultureInfo.InvariantCulture));
 
     /// <inheritdoc cref="Number(string, long)"/>

@@ -8,10 +8,10 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
 {
     private readonly Seen[] _seen = [.. cluster.Nodes.Select(_ => new Seen())];
 
-    /// <summary>The base of the log and the commit index of a node, when it last ran.</summary>
+    /// <summary>Returns the log base and the commit index that a node had when it was last running.</summary>
     public (ulong Base, ulong Commit) LastSeenOf(int node) => (_seen[node - 1].Base, _seen[node - 1].Commit);
 
-    /// <summary>Call this after each moment.</summary>
+    /// <summary>Writes the changes since the last call to the journal. Call this method after each moment.</summary>
     public void Update()
     {
         for (int id = 1; id <= _seen.Length; id++)
@@ -49,7 +49,7 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
             Role.Follower when seen.Role == Role.Leader => "steps down",
             Role.Follower when core.Election.SuspectsLeader && !seen.SuspectsLeader => "loses its connection to the leader",
 
-            // The first entry of a cluster comes with a vote for its creator.
+            // Do not report the vote that a node records, together with the first log entry, for the creator of the cluster.
             Role.Follower when seen.Last == LogPosition.Zero => null,
             Role.Follower when core.VotedFor is { } candidate && (term != seen.Term || !seen.HasVoted) =>
                 $"votes for node {candidate.Node} in term {term}",

@@ -7,7 +7,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Playground.Views;
 
-/// <summary>Reads roles, timers and logs. All logs are shown with the same indexes.</summary>
+/// <summary>Builds the views of the nodes, with their roles, timers and logs. All logs show the same range of indexes.</summary>
 internal static class NodeViews
 {
     /// <summary>The number of log indexes that are shown. The last column is the end of the longest log.</summary>
@@ -33,7 +33,7 @@ internal static class NodeViews
         return node.Folder.IsNew ? new ObservedLog() : cluster.Model.StateOf(identity.Server).Durable;
     }
 
-    /// <summary>When the election timer of a process expires, in microseconds.</summary>
+    /// <summary>Returns the time at which the election timer of a process expires, in microseconds.</summary>
     public static long TimerEndOf(SimulatedCluster cluster, SimulatedProcess process) =>
         process.NextTickAt + ((process.Replica.Core.Election.TicksLeft - 1) * TickUs(cluster));
 

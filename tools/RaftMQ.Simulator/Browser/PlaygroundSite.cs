@@ -4,8 +4,8 @@ using RaftMQ.Simulator.Commands;
 namespace RaftMQ.Simulator.Browser;
 
 /// <summary>
-/// Builds the playground from the sources beside this program. A seed gives the same simulation only with the same code, so an
-/// earlier build of the playground cannot be used.
+/// Builds the playground from the repository that contains this program. A seed gives the same simulation only with the same
+/// code, so an earlier build of the playground cannot be used.
 /// </summary>
 internal static class PlaygroundSite
 {

@@ -5,7 +5,7 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary>Parses and executes a command line. Every error becomes one line and an exit code.</summary>
+/// <summary>Parses and executes a command line. An invalid command line results in a one-line message and an exit code.</summary>
 /// <param name="make">Runs one simulation.</param>
 /// <param name="digestsElsewhere">Runs simulations in a second process.</param>
 /// <param name="errors">The output for errors and progress.</param>

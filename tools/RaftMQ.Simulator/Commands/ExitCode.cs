@@ -13,6 +13,8 @@ internal static class ExitCode
     /// <summary>The command line is not valid, or names a file that cannot be used.</summary>
     public const int InvalidArguments = 2;
 
-    /// <summary>Interrupted before the last simulation, without a failure so far: 128 + SIGINT, as in shells.</summary>
+    /// <summary>
+    /// The program was interrupted, and no simulation had failed so far. The value is 128 + SIGINT, as in shells.
+    /// </summary>
     public const int Interrupted = 130;
 }

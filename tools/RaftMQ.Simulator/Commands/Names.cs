@@ -1,7 +1,8 @@
 namespace RaftMQ.Simulator.Commands;
 
 /// <summary>
-/// The names of fault kinds and profiles on the command line. They are not case-sensitive, and numbers are not allowed.
+/// Parses the names of fault kinds and profiles on the command line. Names are not case-sensitive, and the numeric values of the
+/// enums are not accepted.
 /// </summary>
 internal static class Names
 {

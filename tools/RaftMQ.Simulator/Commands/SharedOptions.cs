@@ -83,7 +83,7 @@ internal sealed class SharedOptions
         [Seeds, Fresh, Seed, Regressions, Events, Horizon, Profile, Without, Workers, Minutes, StopAtFailure, SituationMinimums,
         Double, Json, Trace, Shrink, Open, Digests];
 
-    /// <summary>The options that all simulations of a command line share. The seed is not used.</summary>
+    /// <summary>Returns the options that all simulations of a command line share. The caller must set the seed.</summary>
     public SimulationOptions Shared(ParseResult parsed) => new()
     {
         Seed = 0,

@@ -6,7 +6,7 @@ using RaftMQ.Simulator.Runs;
 
 namespace RaftMQ.Simulator.Commands;
 
-/// <summary>Runs many seeds and prints the table.</summary>
+/// <summary>Runs the simulations of many seeds, and prints the results as a table.</summary>
 internal sealed class SimulateAction(
     Func<SimulationOptions, SimulationResult> make,
     Func<IReadOnlyList<string>, CancellationToken, IReadOnlyList<string>> digestsElsewhere,
@@ -58,7 +58,7 @@ internal sealed class SimulateAction(
 
         if (fresh is { } count)
         {
-            // Fewer than 64 bits, because a shorter number is easier to copy.
+            // Use at most 12 digits instead of all 64 bits, because a shorter seed is easier to copy.
             ulong first = (ulong)Random.Shared.NextInt64(1, 1_000_000_000_000);
             seeds = SeedRange.From(first, count);
             output.WriteLine(FormattableString.Invariant($"new seeds from {first} on; repeat them with --seeds {seeds}"));

@@ -18,7 +18,7 @@ internal static class TraceAction
             return ExitCode.Success;
         }
 
-        // The last lines of the trace are printed already.
+        // Pass no trace lines to the report, because the whole trace has already been printed.
         FailureReport.Write(output, new Failure(options, failure, []));
         return ExitCode.Failed;
     }

@@ -8,7 +8,8 @@ namespace RaftMQ.Simulator.Coverage;
 internal static class SituationMinimums
 {
     /// <summary>
-    /// The minimum of client operations per 1,000 events. With fewer, the events are mostly messages between the nodes.
+    /// The minimum number of client operations per 1,000 events. A lower number means that the simulations mostly exchange
+    /// messages between the nodes.
     /// </summary>
     public const double OperationsPerThousandEvents = 20;
 

@@ -4,8 +4,10 @@ namespace RaftMQ.Simulator.Plans;
 
 /// <summary>The simulations to run, in order.</summary>
 /// <param name="Title">A description, for the first line of the table.</param>
-/// <param name="Runs">Earlier failures come first, because they are the most likely to fail.</param>
-/// <param name="Seeds">The seeds; null if there are only earlier failures.</param>
+/// <param name="Runs">
+/// The options of each simulation. Simulations that failed in the past come first, because they are the most likely to fail.
+/// </param>
+/// <param name="Seeds">The range of seeds; null if the plan only repeats past failures.</param>
 internal sealed record Plan(string Title, IReadOnlyList<SimulationOptions> Runs, SeedRange? Seeds)
 {
     /// <summary>Creates a plan: first the earlier failures, then the seeds.</summary>

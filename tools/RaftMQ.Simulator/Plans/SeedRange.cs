@@ -19,7 +19,7 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
     }
 
     /// <summary>Parses <c>A..B</c>.</summary>
-    /// <param name="wrong">What is wrong with the text.</param>
+    /// <param name="wrong">The error message if the text is not a valid range.</param>
     public static bool TryParse(string text, out SeedRange range, [NotNullWhen(false)] out string? wrong)
     {
         range = default;

@@ -13,7 +13,7 @@ internal sealed class JsonFile
 
     private readonly string _path;
 
-    /// <summary>Checks before the first simulation that the file can be written.</summary>
+    /// <summary>Creates an empty file, so that an unusable path is reported before the first simulation starts.</summary>
     /// <exception cref="InvalidArgumentsException">The file cannot be written.</exception>
     public JsonFile(string path)
     {

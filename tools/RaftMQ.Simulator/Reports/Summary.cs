@@ -36,7 +36,7 @@ internal sealed record Summary
     /// <summary>The simulations that had not ended when the program stopped.</summary>
     public IReadOnlyList<ActiveSimulation> Abandoned { get; init; } = [];
 
-    /// <summary>Whether the minimums of the situations are checked.</summary>
+    /// <summary>Whether a situation that was reached too rarely counts as a failure (<c>--minimums</c>).</summary>
     public bool ChecksCoverage { get; init; }
 
     /// <summary>

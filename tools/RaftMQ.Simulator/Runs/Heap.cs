@@ -4,6 +4,6 @@ namespace RaftMQ.Simulator.Runs;
 /// <param name="Runs">The number of simulations that had ended.</param>
 internal sealed record Heap(int Runs, long Bytes)
 {
-    /// <summary>Collects the garbage and measures the rest.</summary>
+    /// <summary>Forces a full garbage collection, and measures the memory that is still in use.</summary>
     public static Heap After(int runs) => new(runs, GC.GetTotalMemory(forceFullCollection: true));
 }

@@ -49,6 +49,6 @@ internal static class RepeatedSimulations
         return (compared, different);
     }
 
-    /// <summary>The output of <c>--digests</c> for one simulation.</summary>
+    /// <summary>Formats the line that <c>--digests</c> prints for one simulation.</summary>
     public static string Line(ulong seed, ulong digest) => string.Create(CultureInfo.InvariantCulture, $"{seed} {digest:x16}");
 }

@@ -9,12 +9,14 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long simulations may continue after a request to stop. Then they are reported as unfinished.</summary>
+    /// <summary>
+    /// The time that running simulations get to finish after a stop request. After this time they are reported as unfinished.
+    /// </summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The memory is first measured after a tenth of the simulations, but at the latest after this many. So there is a
-    /// measurement even if a long plan is stopped early.
+    /// The maximum number of simulations before the first memory measurement. Normally the memory is first measured after a tenth
+    /// of the plan. This limit ensures a measurement even if a long plan is stopped early.
     /// </summary>
     private const int MaxFirstRuns = 100;
 
@@ -29,7 +31,7 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     /// <summary>The time after which no simulation is started; null if there is no limit.</summary>
     public TimeSpan? Limit { get; init; }
 
-    /// <summary>Whether no simulation is started after a failure.</summary>
+    /// <summary>Whether the runner stops starting new simulations after the first failure.</summary>
     public bool StopAtFailure { get; init; }
 
     /// <summary>The sums over the simulations so far.</summary>
@@ -51,7 +53,10 @@ internal sealed class Runner(Func<SimulationOptions, SimulationResult> make, IRe
     /// <summary>The memory in use at the end; null if a simulation had not ended.</summary>
     public Heap? LastHeap { get; private set; }
 
-    /// <param name="stop">After cancellation no simulation starts, and the method soon stops waiting for the others.</param>
+    /// <param name="stop">
+    /// After cancellation, no new simulation starts. The method waits at most <see cref="StopTimeout"/> for the running
+    /// simulations.
+    /// </param>
     /// <param name="progress">Called periodically.</param>
     public void Run(Action<Runner> progress, CancellationToken stop)
     {

@@ -4,11 +4,15 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// The user's request to stop. The first request prints the results so far, the second ends the program at once.
+/// The user's request to stop. After the first signal the program prints the results so far. A second signal ends the program at
+/// once.
 /// </summary>
 internal sealed class StopRequest : IDisposable
 {
-    /// <summary>Signals within this time count as one request: timeout(1) signals the process and then its group.</summary>
+    /// <summary>
+    /// The interval in which several signals count as one request. The tool timeout(1) sends two signals: one to the process and
+    /// one to its process group.
+    /// </summary>
     private static readonly TimeSpan OneRequest = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _source = new();
@@ -23,7 +27,7 @@ internal sealed class StopRequest : IDisposable
         var stop = new StopRequest();
         foreach (PosixSignal signal in (PosixSignal[])[PosixSignal.SIGINT, PosixSignal.SIGTERM])
         {
-            // If the signal is not cancelled, it ends the process.
+            // Setting Cancel keeps the process alive. Otherwise the signal ends the process.
             stop._signals.Add(PosixSignalRegistration.Create(signal, context => context.Cancel = stop.Ask()));
         }
 
@@ -31,7 +35,9 @@ internal sealed class StopRequest : IDisposable
     }
 
     /// <summary>Asks the program to stop.</summary>
-    /// <returns>Whether the program may print the results first.</returns>
+    /// <returns>
+    /// True if the program may print its results first; false for a second request, which ends the program at once.
+    /// </returns>
     public bool Ask()
     {
         long before = Interlocked.CompareExchange(ref _askedAt, Stopwatch.GetTimestamp(), 0);

@@ -4,12 +4,12 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// The sums over all simulations so far. The sums do not depend on the order in which simulations end, and so not on the number
-/// of workers. Thread-safe.
+/// The sums over all simulations so far. The sums do not depend on the order in which simulations end, so they are the same for
+/// any number of workers. Thread-safe.
 /// </summary>
 internal sealed class Totals
 {
-    /// <summary>How many failures are stored. The others are only counted.</summary>
+    /// <summary>The maximum number of failures that are stored. Further failures are only counted.</summary>
     public const int MaxKeptFailures = 20;
 
     private readonly Lock _gate = new();
@@ -70,7 +70,9 @@ internal sealed class Totals
         }
     }
 
-    /// <summary>The digest of a simulation, or null.</summary>
+    /// <summary>
+    /// Returns the digest of the simulation at a position in the plan, or null if that simulation has not ended.
+    /// </summary>
     public ulong? DigestAt(int place)
     {
         lock (_gate)
@@ -79,7 +81,7 @@ internal sealed class Totals
         }
     }
 
-    // The finaliser of SplitMix64, so that equal hashes do not cancel each other.
+    // Mixes the bits of a hash before it is added to the sum (the finaliser of SplitMix64), so that hashes do not cancel out.
     private static ulong Mix(ulong value)
     {
         value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
@@ -90,8 +92,8 @@ internal sealed class Totals
 
 /// <summary>The sums over several simulations.</summary>
 /// <param name="Runs">The number of simulations.</param>
-/// <param name="Operations">The client operations that were started.</param>
-/// <param name="Messages">The messages that were accounted for.</param>
+/// <param name="Operations">The number of client operations that were started.</param>
+/// <param name="Messages">The number of queue messages that the checks have accounted for.</param>
 /// <param name="Checks">The number of invariant checks.</param>
 /// <param name="TraceHash">A hash of all traces.</param>
 /// <param name="Times">How often each <see cref="Situation"/> was reached.</param>
@@ -104,7 +106,9 @@ internal sealed record Figures(
 {
     public static readonly Figures None = new(0, 0, 0, 0, 0, 0, 0, [], [], []);
 
-    /// <summary>The number of topics that the linearizability search has also checked.</summary>
+    /// <summary>
+    /// The number of topics whose history was checked for linearizability with the WGL search (Wing, Gong and Lowe).
+    /// </summary>
     public long CheckedByWgl { get; init; }
 
     /// <summary>The number of topics that were too large for the linearizability search.</summary>

@@ -18,7 +18,8 @@ internal sealed class Shrink(
     /// <summary>Returns the smallest failing simulation that was found, and its result.</summary>
     public (SimulationOptions Options, SimulationResult Result) From(SimulationOptions options, SimulationResult result)
     {
-        // With the same horizon, a shorter simulation is a prefix of the longer simulation.
+        // Fix the horizon, which is the number of events over which faults are planned. With the same horizon, a shorter
+        // simulation is a prefix of the longer simulation.
         (SimulationOptions Options, SimulationResult Result) smallest =
             (options with { Horizon = options.Horizon ?? options.Events }, result);
         smallest = WithFewerEvents(smallest);
@@ -29,7 +30,7 @@ internal sealed class Shrink(
     private (SimulationOptions Options, SimulationResult Result) WithFewerEvents(
         (SimulationOptions Options, SimulationResult Result) smallest)
     {
-        // The first attempt ends right after the failure.
+        // First try a simulation that ends right after the event that failed.
         int untilFailure = (int)Math.Min(smallest.Result.Events, smallest.Options.Events);
         smallest = Try(smallest, smallest.Options with { Events = untilFailure });
         int holds = 0;
