@@ -12,7 +12,7 @@ namespace RaftMQ.Simulation.Checkers;
 internal sealed record AppliedRequest(
     ulong Index, long TimeMs, RequestIdentity Identity, IOperation Operation, RequestResult Reply)
 {
-    /// <summary>The messages that a receive returned.</summary>
+    /// <summary>The messages that were returned, if the request is a receive request.</summary>
     public IReadOnlyList<ModelDelivery> Deliveries { get; init; } = [];
 
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
@@ -22,7 +22,7 @@ internal sealed record AppliedRequest(
 
     public bool HasKey { get; init; }
 
-    /// <summary>The attempt of a client that got this reply, or null.</summary>
+    /// <summary>The client attempt that received this reply, or null if no client received the reply.</summary>
     public Operation? Attempt { get; set; }
 
     /// <summary>Whether a node sent the request itself, to return messages that reached no client.</summary>

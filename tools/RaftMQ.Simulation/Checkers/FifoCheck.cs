@@ -19,7 +19,8 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Patterns 1 and 2: a popped value that was never published or was published too late, and a value that was popped twice.
+    /// Finds bad patterns 1 and 2. Pattern 1: a popped value was never published, or was published only after the pop. Pattern 2:
+    /// a value was popped twice.
     /// </summary>
     private static Finding? FromNowhere(TopicHistory topic, MessageIntervals intervals)
     {
@@ -39,8 +40,8 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Pattern 3: a was published before b, but the pop of b ended before the pop of a began. Each value is compared only with
-    /// the earlier published value that was popped last.
+    /// Finds bad pattern 3: value A was published before value B, but the pop of B ended before the pop of A began. For each B it
+    /// is enough to check one A: of all values published before B, the value that was popped last.
     /// </summary>
     private static Finding? Inverted(TopicHistory topic, MessageIntervals intervals)
     {
@@ -66,8 +67,8 @@ internal static class FifoCheck
     }
 
     /// <summary>
-    /// Pattern 4: a request found the topic empty, although the topic had a message during the whole request. A message is
-    /// certainly present from the end of its publish to the start of its pop. Overlapping intervals are merged first.
+    /// Finds bad pattern 4: a request found the topic empty, although the topic had a message during the whole request. A message
+    /// is certainly present from the end of its publish to the start of its pop. Overlapping intervals are merged first.
     /// </summary>
     private static Finding? EmptyWhileInside(TopicHistory topic, MessageIntervals intervals)
     {

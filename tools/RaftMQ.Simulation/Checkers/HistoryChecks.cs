@@ -9,8 +9,8 @@ public static class HistoryChecks
     /// <summary>Runs all checks on a history and returns the result of each.</summary>
     /// <param name="history">What clients saw and what was committed.</param>
     /// <param name="topics">
-    /// The queues that had only plain publishes and pops. Two more checks apply to these queues; neither check uses the log
-    /// indexes of the replies.
+    /// The names of the queues that had only plain publishes and pops. These queues are also checked by <see cref="FifoCheck"/>
+    /// and <see cref="WglCheck"/>, which do not use the log indexes of the replies.
     /// </param>
     /// <param name="budget">The maximum number of steps of the linearizability search, for each topic.</param>
     public static HistoryResult Check(History history, IReadOnlyList<string> topics, long budget = WglCheck.DefaultBudget) =>

@@ -8,10 +8,10 @@ public enum HistoryCheck
     /// <summary>The order of the log: <see cref="LogCheck"/>.</summary>
     LogOrder,
 
-    /// <summary><see cref="FifoCheck"/>.</summary>
+    /// <summary>The first-in-first-out order of each topic: <see cref="FifoCheck"/>.</summary>
     Fifo,
 
-    /// <summary><see cref="WglCheck"/>.</summary>
+    /// <summary>The search for a linearization of each topic: <see cref="WglCheck"/>.</summary>
     Wgl,
 }
 
@@ -19,7 +19,7 @@ public enum HistoryCheck
 /// <param name="Findings">The first problem that each check found; empty if all checks passed.</param>
 /// <param name="Messages">How many publishes were confirmed.</param>
 /// <param name="CheckedByWgl">
-/// The number of topics with at least one publish that the linearizability search also checked.
+/// The number of topics that the linearizability search checked. Topics without a publish are not counted.
 /// </param>
 /// <param name="SkippedByWgl">
 /// The number of topics that were not checked, because of <see cref="Replay.HasKeyCollision"/>.

@@ -7,9 +7,10 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The main check, in O(n log n). Every reply has a log index, so the order of the log is the order to verify (as in
-/// TigerBeetle's Jepsen test). The indexes must respect real time. Every reply must equal the model's result at its index. The
-/// log must have each request as often as clients sent the request. Invariants I13, I14 and I18.
+/// The main check, in O(n log n). Every reply has a log index, so the check verifies the order of the log and does not search for
+/// an order (as in TigerBeetle's Jepsen test). A request that starts after another request has ended must not have a lower index.
+/// Every reply must equal the model's result at its index. The log must not have a request more often than clients sent the
+/// request. Invariants I13, I14 and I18.
 /// </summary>
 internal static class LogCheck
 {
@@ -39,7 +40,7 @@ internal static class LogCheck
                     : Wrong(operation, $"at this index there were [{string.Join(", ", replay.NamesAt(operation.Index))}]"));
         }
 
-        // The requests of one entry are concurrent.
+        // This request began after the earlier request had ended, so this request can only be in a later log entry.
         bool mayBeInLog = earlier is null || earlier.Index < operation.Index;
         RequestIdentity identity = RequestIdentity.Of(RequestIdentity.Read(request.Encoded));
         AppliedRequest? applied = !mayBeInLog ? null : replay.At(operation.Index).FirstOrDefault(
@@ -53,7 +54,10 @@ internal static class LogCheck
         return null;
     }
 
-    /// <summary>A receive from an empty queue needs no log entry, only a read.</summary>
+    /// <summary>
+    /// Checks a reply that matches no log entry. Only a receive request that returned no message may have such a reply, because a
+    /// node serves this request with a read.
+    /// </summary>
     private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
     {
         OperationResult result = operation.Result;
@@ -85,8 +89,9 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Checks that a client sent each request of the log, and that the log has no more copies than there were attempts that may
-    /// have taken effect. A node may send an attempt with a key several times; the model then detects the duplicate.
+    /// Checks that each request in the log was sent by a client. Also checks that a request is not in the log more often than the
+    /// client attempted it. The exception is a request with a key: a node may propose such a request several times, and the model
+    /// then detects the duplicates.
     /// </summary>
     private static Finding? CheckRequests(History history, Replay replay, RealTime realTime)
     {
@@ -125,7 +130,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Whether an entry with an effect can come from this attempt. A receive that returned no message has no effect.
+    /// Whether this attempt may have caused a log entry that has an effect. A receive request that returned no message has no
+    /// effect.
     /// </summary>
     private static bool MayBeInLog(Operation operation) => operation.Ending switch
     {
@@ -136,8 +142,9 @@ internal static class LogCheck
     };
 
     /// <summary>
-    /// Not from clients: the operations that leaders propose, and the limits in the first entry. Also, a long poll may cause
-    /// several empty receives, and its node reports that the queue is in use.
+    /// Whether a request in the log must match an attempt of a client. False for the operations that leaders propose, and for the
+    /// limits in the first entry. Also false for the extra requests that a long poll causes: receive requests that return
+    /// nothing, and the node's reports that the queue is in use.
     /// </summary>
     private static bool IsOfClient(AppliedRequest applied) =>
         applied.Operation.Kind is not (OperationKind.OpenRun or OperationKind.EndRun or OperationKind.AdvanceTime

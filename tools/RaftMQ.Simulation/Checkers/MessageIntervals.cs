@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The intervals of all messages of a topic, and the requests that found the topic empty. Remaining messages count as popped
-/// after the end, in order.
+/// The intervals of all messages of a topic, and the requests that found the topic empty. Messages that are still in the topic
+/// count as popped after the end of the simulation, in queue order.
 /// </summary>
 internal sealed class MessageIntervals
 {

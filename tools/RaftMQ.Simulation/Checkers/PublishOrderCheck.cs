@@ -6,8 +6,9 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the publishes of a connection take effect in the order of sending, even if entries are cut (I18). Also checks
-/// lists of publishes, which may be applied in several entries. Publishes without a key are sent once and have unique bodies.
+/// Checks that the publishes of a connection take effect in the order of sending, even if an entry is applied only in part (I18).
+/// Also checks lists of publishes, which may be applied in several entries. The check can find each publish in the log, because
+/// publishes without a key are sent once and have unique bodies.
 /// </summary>
 internal static class PublishOrderCheck
 {

@@ -19,7 +19,9 @@ internal sealed class RealTime
         }
     }
 
-    /// <summary>The operation with the highest index that ended before a time, or null.</summary>
+    /// <summary>
+    /// Returns the operation with the highest log index among the operations that ended before a time, or null.
+    /// </summary>
     public Operation? HighestBefore(long moment)
     {
         int at = Array.BinarySearch(_endedAt, moment);

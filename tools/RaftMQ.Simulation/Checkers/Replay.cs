@@ -44,8 +44,8 @@ internal sealed class Replay
     public Finding? Problem { get; private set; }
 
     /// <summary>
-    /// Whether the engine confused two different requests with the same key. The engine stores only a 15-bit hash of a request,
-    /// so a collision happens once in 32,768 times. The replay stops at the collision.
+    /// Whether the engine took two different requests with the same key for the same request. The engine stores only a 15-bit
+    /// hash of a request, so this happens for one in 32,768 reused keys. The replay stops at the collision.
     /// </summary>
     public bool HasKeyCollision { get; private set; }
 
@@ -55,8 +55,8 @@ internal sealed class Replay
     public IReadOnlyList<string> NamesAt(ulong index) => _names.Last(names => names.Index <= index).Names;
 
     /// <summary>
-    /// How many messages a receive would find in a queue after the log up to this index was applied; null if the queue did not
-    /// exist.
+    /// The number of messages that were available to receive requests after the log up to this index was applied; null if the
+    /// queue did not exist.
     /// </summary>
     public long? ForReceivesAt(string queue, ulong index) => !NamesAt(index).Contains(queue) ? null
         : _forReceives[queue].Last(count => count.Index <= index).Messages;
@@ -121,7 +121,9 @@ internal sealed class Replay
         .Where(each => Comparable(each.Second) != Comparable(each.Third))
         .Select(each => $": {each.First} gives {each.Second}, and in the model {each.Third}").FirstOrDefault("");
 
-    /// <summary>At the end, every message must have the same queue and holder in the engine as in the model.</summary>
+    /// <summary>
+    /// Checks at the end of the replay that each message has the same queue and holder in the engine and in the model.
+    /// </summary>
     private Finding? CompareMessages()
     {
         foreach (ModelQueue queue in Model.Queues)

@@ -20,7 +20,7 @@ internal readonly record struct RequestIdentity(ulong First, ulong Second)
         return request;
     }
 
-    /// <summary>The requests of a list, or the single request.</summary>
+    /// <summary>Returns all requests of a request list. A request that is not a list is returned as the only element.</summary>
     public static IEnumerable<Request> ReadAll(in QueueRequest request) =>
         request.ListCount > 0 ? RequestList.Read(request.Encoded) : [Read(request.Encoded)];
 

@@ -8,8 +8,8 @@ internal sealed class TopicHistory
     public required string Name { get; init; }
 
     /// <summary>
-    /// The operations on the topic. For an operation without a result, the log and the received and remaining messages decide
-    /// whether the operation is included.
+    /// The operations on the topic. An operation without a result is included only if there is evidence that it took effect: in
+    /// the log, in the received messages, or in the remaining messages.
     /// </summary>
     public required IReadOnlyList<TopicOperation> Operations { get; init; }
 
@@ -17,7 +17,8 @@ internal sealed class TopicHistory
     public required IReadOnlyList<string> Remaining { get; init; }
 
     /// <summary>
-    /// The acknowledged publishes whose messages no client received and that are not in <see cref="Remaining"/>.
+    /// The acknowledged publishes whose messages are missing: no client received them, and they are not in
+    /// <see cref="Remaining"/>.
     /// </summary>
     public required IReadOnlyList<TopicOperation> Gone { get; init; }
 

@@ -7,8 +7,8 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Builds the history of a topic of the course API: a queue with only plain publishes and pops. The log and the remaining
-/// messages resolve unknown results, as in etcd's robustness tests.
+/// Builds the history of a topic of the course API: a queue with only plain publishes and pops. If a client did not learn the
+/// result of an operation, the builder infers the result from the log and the remaining messages, as in etcd's robustness tests.
 /// </summary>
 internal sealed class TopicHistoryBuilder(string name, History history, Replay replay)
 {
@@ -156,7 +156,9 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         }
     }
 
-    /// <summary>A publish without a reply took effect if a client saw its message.</summary>
+    /// <summary>
+    /// Whether a publish took effect: the publish was acknowledged, or its message was popped or is still in the topic.
+    /// </summary>
     private bool HasHappened((TopicOperation Publish, bool IsAcknowledged) publish) =>
         publish.IsAcknowledged || _takenAt.ContainsKey(publish.Publish.Value);
 
@@ -195,7 +197,9 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
         }
     }
 
-    /// <summary>Adds an optional creation if the log creates the topic, but no client received the reply.</summary>
+    /// <summary>
+    /// Adds an optional operation that creates the topic, if the log shows the creation but no client received the reply.
+    /// </summary>
     private void AddUndecidedCreation()
     {
         bool isInLog = replay.Requests.Any(

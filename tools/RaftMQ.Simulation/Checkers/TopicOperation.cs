@@ -42,7 +42,7 @@ internal sealed class TopicOperation
     public required long EndsAt { get; init; }
 
     /// <summary>
-    /// The search tries publishes with a lower hint first. With the log order as the hint, the search never backtracks in a
+    /// The position of a publish in the log. The search tries publishes with a lower hint first, so it never backtracks in a
     /// correct history. A wrong hint costs steps, and never changes the verdict.
     /// </summary>
     public int Hint { get; init; }

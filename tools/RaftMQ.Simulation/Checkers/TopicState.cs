@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// The model of one topic, with apply, undo, and a hash of the message order. Messages are unique, so the hash is a sum over all
-/// pairs of neighbours.
+/// The state of one topic during the search. Effects can be applied and undone. The state has a hash of the message order: the
+/// sum of the hashes of all pairs of adjacent messages. These pairs define the order, because messages are unique.
 /// </summary>
 /// <param name="capacity">The maximum number of publishes.</param>
 internal sealed class TopicState(int capacity)
@@ -75,6 +75,6 @@ internal sealed class TopicState(int capacity)
 
     private static UInt128 Pair(int first, int second) => Mark(((ulong)(uint)first << 32) | (uint)second);
 
-    /// <summary>A 128-bit hash of a number (the finalizer of SplitMix64, twice).</summary>
+    /// <summary>A 128-bit hash of a number. Each half is computed with the finalizer of SplitMix64.</summary>
     public static UInt128 Mark(ulong number) => new(new RandomSource(number).Next(), new RandomSource(~number).Next());
 }

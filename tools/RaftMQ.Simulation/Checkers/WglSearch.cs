@@ -1,15 +1,15 @@
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// A depth-first search. In each state, the search tries the operations that have started and that the topic can execute. The
-/// search backtracks when an operation has ended without being applied. Each pair of applied operations and topic content is
-/// tried only once (Lowe's memoization). A pair is stored as a 128-bit hash: among a million pairs, the probability of a
-/// collision is 2^-88.
+/// A depth-first search for a linearization. In each state, the search tries the operations that have started and that the topic
+/// can execute. The search backtracks when an operation has ended without being applied. A state consists of the set of applied
+/// operations and the content of the topic. Each state is visited only once (Lowe's memoization). States are stored as 128-bit
+/// hashes: among a million states, the probability of a collision is 2^-88.
 /// </summary>
 /// <remarks>
-/// Only publishes and creations are choices. Any other operation that has started and is possible is applied at once. Such an
-/// operation can be moved to the front of every valid order, because it changes nothing or pops the oldest message, which is
-/// unique.
+/// The search branches only on publishes and creations, which are called choices here. Any other operation is applied as soon as
+/// it has started and is possible. This misses no valid order, because such an operation either changes nothing or pops the
+/// oldest message, which is unique.
 /// </remarks>
 internal sealed class WglSearch
 {
@@ -93,7 +93,9 @@ internal sealed class WglSearch
 
     private bool IsChoice(int operation) => _operations[operation].Effect is TopicEffect.Published or TopicEffect.Created;
 
-    /// <summary>The next operation to try in this state. Choices are tried in the order of their hints.</summary>
+    /// <summary>
+    /// Returns the next operation to try in this state. Publishes and creations are tried in the order of their hints.
+    /// </summary>
     private int NextAfter(int failed)
     {
         int next = None;

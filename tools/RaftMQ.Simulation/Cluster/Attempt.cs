@@ -18,7 +18,7 @@ internal sealed class Attempt(Operation operation, SimulatedClient client, int n
     /// <summary>The last committed index when the request was sent.</summary>
     public ulong CommittedBefore { get; init; }
 
-    /// <summary>The leader that the node knew when the request was sent, and its term.</summary>
+    /// <summary>The leader that the node knew when the request was sent, and the term of this leader.</summary>
     public (ServerId Server, Term Term)? LeaderBefore { get; init; }
 
     /// <summary>Whether the client still waits for the response.</summary>

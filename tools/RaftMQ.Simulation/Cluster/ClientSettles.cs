@@ -5,8 +5,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Plans how a client settles received messages. Usually the settle is the client's next request. A client may also settle late,
-/// use a receipt twice, or never settle.
+/// Plans how a client settles received messages. Usually the client sends the settle request as its next request. A client may
+/// also settle late, use a receipt twice, or never settle.
 /// </summary>
 internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource random, bool usesKeys)
 {
@@ -22,7 +22,7 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
             DelayMs = outcome == SettleOutcome.Extend ? random.Between(1, 2_000) : null,
         });
 
-    /// <summary>Returns a settle that is due, or null.</summary>
+    /// <summary>Returns a planned settle request that is due, or null.</summary>
     public ClientRequest? Next()
     {
         int due = _planned.FindIndex(planned => planned.AtUs <= cluster.Now);
@@ -36,8 +36,10 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
         return request;
     }
 
-    /// <summary>Plans the settles after a receive. A message from the topic is always accepted.</summary>
-    /// <param name="messages">At least one message.</param>
+    /// <summary>
+    /// Plans the settle requests for messages that the client has received. A message from the topic is always accepted.
+    /// </summary>
+    /// <param name="messages">The received messages; not empty.</param>
     /// <param name="nowMs">The log time on the client's node.</param>
     public void Plan(in Receive receive, IReadOnlyList<ReceivedMessage> messages, long? nowMs)
     {
@@ -61,10 +63,10 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
         {
             < 25 => [(waitMs, cluster.Clients.Requests.Replace(random, usesKeys, queue, receipts))],
 
-            // A timer that extends the lease still runs after the release.
+            // Simulates a client whose timer still extends the lease after the client has released the messages.
             < 30 => [(0, Of(SettleOutcome.Release)), (0, Of(SettleOutcome.Extend)), (0, Of(SettleOutcome.Accept))],
 
-            // The node considers its response lost, although the client has read the response.
+            // Simulates a node that returns the messages as unseen, although the client has received them and accepts them later.
             < 38 => [(0, Of(SettleOutcome.Unseen)), (random.Between(50, 2_000), Of(SettleOutcome.Accept))],
             _ => [(waitMs, Of(DrawOutcome(random)))],
         };

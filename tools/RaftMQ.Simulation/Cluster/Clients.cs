@@ -29,7 +29,7 @@ internal sealed partial class Clients
     /// <summary>Requests that must get a reply after the faults have ended.</summary>
     public Probes Probes { get; } = new();
 
-    /// <summary>Whether clients send random requests and give up after a while.</summary>
+    /// <summary>Whether clients send random requests, and abandon a request when it times out.</summary>
     public bool MayAsk { get; set; } = true;
 
     /// <summary>Whether clients only drain the queues.</summary>
@@ -62,7 +62,7 @@ internal sealed partial class Clients
     }
 
     /// <summary>
-    /// Sends every kind of request to each of these nodes. <see cref="Probe.Leader"/> stands for the current leader.
+    /// Queues one probe of each request kind for each of these nodes. <see cref="Probe.Leader"/> stands for the current leader.
     /// </summary>
     public void BeginProbes(IEnumerable<int> nodes)
     {
@@ -87,8 +87,8 @@ internal sealed partial class Clients
     public int NextNumber() => ++_lastNumber;
 
     /// <summary>
-    /// Requires that a process that stopped gracefully responded to every client, except for <paramref name="kept"/> clients. The
-    /// next replica in the same operating system process responds to these clients.
+    /// Checks that a process that stopped gracefully has responded to all its clients. Up to <paramref name="kept"/> clients may
+    /// still wait, because the next replica in the same operating system process takes over their requests.
     /// </summary>
     public void RequireResponse(SimulatedNode node, int kept)
     {
@@ -181,7 +181,9 @@ internal sealed partial class Clients
         _cluster.Trace.Record(_cluster.Now, attempt.Node, TraceKind.GiveUp, attempt.Operation.Number, c: attempt.Client.Number);
     }
 
-    /// <summary>A process has ended. The clients that waited for the process notice that their connections are closed.</summary>
+    /// <summary>
+    /// Called when a process has ended. The clients that waited for the process notice that their connections are closed.
+    /// </summary>
     public void OnNodeEnded(SimulatedNode node)
     {
         foreach (SimulatedClient client in _clients)

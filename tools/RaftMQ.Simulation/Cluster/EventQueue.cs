@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// <summary>The kinds of scheduled events.</summary>
 internal enum EventKind : byte
 {
-    /// <summary>A node handles its inputs and ends a turn.</summary>
+    /// <summary>A node runs one turn: its replica handles the queued inputs.</summary>
     Turn,
 
     Tick,
@@ -38,12 +38,13 @@ internal enum EventKind : byte
 
 /// <summary>An event that will happen at a certain time. A struct, so that the hot path does not allocate.</summary>
 /// <param name="At">The simulated time, in microseconds.</param>
-/// <param name="Node">The node, or for <see cref="EventKind.Client"/> the client.</param>
+/// <param name="Node">The id of the node. For <see cref="EventKind.Client"/>, the id of the client.</param>
 /// <param name="Other">The other node, if any.</param>
 /// <param name="ProcessNumber">
-/// The process of the node, or the action of the client, that the event is for. Later processes and actions ignore the event.
+/// The id of the process that the event is for, so that a later process of the node ignores the event. For a client, the id of
+/// the scheduled action; the client ignores all actions but the newest.
 /// </param>
-/// <param name="OtherProcess">The process of the other node, if any.</param>
+/// <param name="OtherProcess">The process id of the other node, if any.</param>
 /// <param name="Subject">A message or an action.</param>
 internal readonly record struct ScheduledEvent(
     long At, EventKind Kind, int Node, int Other, ulong ProcessNumber, ulong OtherProcess, [property: MaybeNull] object Subject);

@@ -37,7 +37,7 @@ internal static class ExchangeMix
         };
     }
 
-    /// <summary>Returns a change in the virtual host of a queue.</summary>
+    /// <summary>Returns a random request that changes an exchange or a binding in the virtual host of a queue.</summary>
     public static ClientRequest DrawChange(RandomSource random, QueueName queue) => random.Below(10) switch
     {
         0 or 1 => ClientRequest.Of(new DeclareExchange(queue.VirtualHost, DrawExchange(random), DrawSettings(random))),

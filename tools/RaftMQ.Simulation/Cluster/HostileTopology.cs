@@ -29,9 +29,9 @@ internal enum HostileShape
 }
 
 /// <summary>
-/// A random hostile topology in one virtual host, and messages to publish into the topology. The engine tests use large
-/// topologies; the simulator uses small topologies. Messages may be delayed, and may have ids and long routing keys that never
-/// repeat.
+/// A random topology in one virtual host that is built to be expensive (see <see cref="HostileShape"/>), and messages to publish
+/// into the topology. The engine tests use large topologies; the simulator uses small topologies. Messages may be delayed, and
+/// may have ids and long routing keys that never repeat.
 /// </summary>
 internal sealed class HostileTopology
 {
@@ -155,7 +155,7 @@ internal sealed class HostileTopology
         }
     }
 
-    /// <summary>Large topologies have more words, up to 14.</summary>
+    /// <summary>Returns a routing key or pattern of random words. A larger topology gets more words, up to 14.</summary>
     private string Words(params string[] words) =>
         string.Join(
             '.', Enumerable.Range(0, Math.Clamp(_declarations.Count / 3, 2, 14)).Select(_ => _random.OneOf<string>(words)));

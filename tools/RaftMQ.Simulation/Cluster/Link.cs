@@ -3,7 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// One direction between two nodes, as the sender sees it: the outgoing connection, and the network faults on the way.
+/// The link from one node to another node, in one direction. Holds the sender's outgoing connection and the network faults of
+/// this direction.
 /// </summary>
 internal sealed class Link
 {
@@ -13,13 +14,13 @@ internal sealed class Link
     /// <summary>The longest backoff, in microseconds.</summary>
     public const long LongestRedialUs = 500_000;
 
-    /// <summary>The receiver's process at the other end of the connection; 0 if there is no connection.</summary>
+    /// <summary>The id of the receiver's process that the sender is connected to; 0 if there is no connection.</summary>
     public ulong ConnectedProcess { get; set; }
 
-    /// <summary>The server that introduced itself on the connection.</summary>
+    /// <summary>The id of the server at the receiving end of the connection.</summary>
     public ServerId Peer { get; set; }
 
-    /// <summary>The server that was reported as connected to the sender's replica, or null.</summary>
+    /// <summary>The server that the sender's replica currently believes to be connected, or null.</summary>
     public ServerId? ReportedUp { get; set; }
 
     /// <summary>Whether the next attempt to connect is scheduled.</summary>
@@ -29,7 +30,8 @@ internal sealed class Link
     public long RedialUs { get; set; } = FirstRedialUs;
 
     /// <summary>
-    /// Messages from the sender's processes up to this process id are lost, because the receiver has closed the connection.
+    /// The id of the sender's last process whose connection the receiver has closed. Messages that this process or an earlier
+    /// process sent are dropped.
     /// </summary>
     public ulong ClosedProcess { get; set; }
 
@@ -38,13 +40,15 @@ internal sealed class Link
     /// </summary>
     public long LastArrivalAt { get; set; }
 
-    /// <summary>No message arrives before this time. Then all queued messages arrive.</summary>
+    /// <summary>
+    /// The time at which a stall of the link ends. Messages that would arrive earlier are delayed until this time.
+    /// </summary>
     public long StalledUntil { get; set; }
 
     /// <summary>An extra delay for each message, in microseconds.</summary>
     public long ExtraDelayUs { get; set; }
 
-    /// <summary>How many faults cut this direction now.</summary>
+    /// <summary>The number of active faults that block all messages in this direction.</summary>
     public int Cuts { get; set; }
 
     public bool IsCut => Cuts > 0;

@@ -5,7 +5,7 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>The details of messages for the trace.</summary>
+/// <summary>Extracts the values that the trace records for a message between nodes.</summary>
 internal static class MessageFacts
 {
     public static (TraceKind Kind, long Term, long C, long D) Of(PeerMessage message) => message switch

@@ -3,7 +3,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// <summary>The delays, losses and duplicates of the network.</summary>
 internal sealed record NetworkConditions
 {
-    /// <summary>Two healthy nodes at the same switch.</summary>
+    /// <summary>The conditions between two healthy nodes that are connected to the same switch.</summary>
     public static readonly NetworkConditions Healthy = new() { MinDelayUs = 50, MeanDelayUs = 150 };
 
     /// <summary>The minimum delay of a message, in microseconds.</summary>

@@ -1,8 +1,8 @@
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The two clocks of a machine. The monotonic clock has its own rate and continues while a process is paused. The wall clock is
-/// wrong, drifts and jumps.
+/// The two clocks of a machine. The monotonic clock has its own rate and continues while a process is paused. The wall clock has
+/// an offset from the true time, drifts and jumps.
 /// </summary>
 internal sealed class NodeClock(RandomSource random)
 {
@@ -11,7 +11,7 @@ internal sealed class NodeClock(RandomSource random)
 
     private readonly long _baseUs = random.Between(1, 1_000) * Million;
 
-    /// <summary>Monotonic microseconds for each million of simulated microseconds.</summary>
+    /// <summary>The speed of the monotonic clock: the microseconds by which the clock advances in one simulated second.</summary>
     public long RatePerMillion { get; set; } = Million;
 
     /// <summary>The current error of the wall clock.</summary>
@@ -20,7 +20,7 @@ internal sealed class NodeClock(RandomSource random)
     /// <summary>The drift of the wall clock, in parts per million.</summary>
     public long WallDriftPerMillion { get; set; }
 
-    /// <summary>The maximum random difference between two readings of the wall clock.</summary>
+    /// <summary>The maximum random error that is added to or subtracted from each reading of the wall clock.</summary>
     public long WallNoiseMs { get; set; }
 
     public long MonotonicMs(long now) => (_baseUs + (now * RatePerMillion / Million)) / 1_000;

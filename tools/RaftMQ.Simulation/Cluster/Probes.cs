@@ -8,7 +8,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// <param name="Draw">Returns the request. Every attempt has a new request, so that no message is published twice.</param>
 internal sealed record Probe(int Node, Func<ClientRequest> Draw)
 {
-    /// <summary>The node that leads when the request is sent.</summary>
+    /// <summary>A placeholder for the node that is the leader when the request is sent.</summary>
     public const int Leader = 0;
 }
 

@@ -21,7 +21,10 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
 
     private const int PopLeaseMs = 5_000;
 
-    /// <summary>The names share a prefix, so that the same bytes can be split into a different queue name and body.</summary>
+    /// <summary>
+    /// The names of the queues. The names share a prefix on purpose, to test that the end of a queue name is never confused with
+    /// the start of a body.
+    /// </summary>
     private static readonly string[] _allQueues = [Topic, "tm", "tü", "t2"];
     private static readonly QueueName _topic = QueueName.Of(Topic);
     private static readonly QueueName _nowhere = QueueName.Of("nowhere");
@@ -88,7 +91,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         return request;
     }
 
-    /// <summary>Returns a request with a key that another request has used.</summary>
+    /// <summary>Returns a new request that reuses the key of an earlier request; null if no request has had a key yet.</summary>
     public ClientRequest? DrawWithUsedKey(RandomSource random)
     {
         if (_keyed.Count == 0)
@@ -101,8 +104,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Returns any queue but the topic. The checks identify queues by name alone, so the name of a queue in another virtual host
-    /// contains the id of this virtual host.
+    /// Returns a random queue other than the topic. The checks identify queues by name alone. So a queue outside the default
+    /// virtual host has the id of its virtual host in its name.
     /// </summary>
     public QueueName DrawWorkQueue(RandomSource random) => random.Below(100) switch
     {
@@ -157,7 +160,9 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             : null;
     }
 
-    /// <summary>A transaction in which a worker accepts its input and publishes its output atomically.</summary>
+    /// <summary>
+    /// Returns a transaction that accepts the received messages and publishes up to two new messages, as a worker does.
+    /// </summary>
     public ClientRequest Replace(RandomSource random, bool keyed, uint queue, Receipt[] receipts)
     {
         Publish[] outputs = [.. Enumerable.Range(0, random.Below(3)).Select(_ =>
@@ -173,7 +178,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             random, random.OneOf<HostileShape>(Enum.GetValues<HostileShape>()), (int)random.Between(4, 6), host: 0)
         : null;
 
-    /// <summary>Publishes that are sent and confirmed together, as on an AMQP channel.</summary>
+    /// <summary>Returns a list of publishes that are sent and confirmed together, as on an AMQP channel.</summary>
     private static ClientRequest ListOf(RandomSource random, Func<Publish> next)
     {
         var list = new RequestList();
@@ -186,7 +191,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// First the declarations, then mostly publishes. A declaration may fail, so all declarations are repeated.
+    /// Returns a request for the hostile topology. All declarations are sent first. Later requests are publishes, purges, and
+    /// declarations again, because a declaration may have failed.
     /// </summary>
     private ClientRequest DrawHostileRequest(RandomSource random, HostileTopology hostile) => random.Below(100) switch
     {
@@ -196,11 +202,17 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         _ => ClientRequest.Of(new PurgeQueue(random.OneOf<QueueName>([.. hostile.Queues]))),
     };
 
-    /// <summary>Dead letters can block themselves: they may wait for the memory that they occupy.</summary>
+    /// <summary>
+    /// Whether a queue holds dead letters that are not routed yet. Such a queue must be purged, because its dead letters may wait
+    /// forever for the memory that they occupy themselves.
+    /// </summary>
     private bool HasDeadLetters(QueueInfo queue) =>
         Reference!.State.Queues.Find(queue.Id)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };
 
-    /// <summary>A publish that skips full queues, and may have extra routing keys and a high priority.</summary>
+    /// <summary>
+    /// Changes a publish to behave like an AMQP publish: it skips full queues, and may have extra routing keys and a high
+    /// priority.
+    /// </summary>
     private Publish AsOfAmqp(RandomSource random, Publish publish)
     {
         if (!Topology.HasTypes)

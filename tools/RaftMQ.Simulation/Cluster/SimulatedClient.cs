@@ -11,7 +11,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// <summary>
 /// A client with one operation at a time. The client may give up, retry at another node with the same key, resend an old request,
 /// or use the key of another request. The client settles the messages that it receives, or dies while holding them. After an
-/// unknown result the client gets a new id, like a client process that must not reuse its name.
+/// unknown result the client gets a new id, because the old operation may still take effect.
 /// </summary>
 internal sealed class SimulatedClient
 {
@@ -87,7 +87,7 @@ internal sealed class SimulatedClient
         }
     }
 
-    /// <summary>The current operation has ended.</summary>
+    /// <summary>Called when the current operation has ended. Schedules a retry or the next operation.</summary>
     public void OnEnded(Ending ending)
     {
         bool isInDoubt = ending is Ending.Unknown or Ending.Open;
@@ -128,7 +128,7 @@ internal sealed class SimulatedClient
         ScheduleAction(ending == Ending.Replied ? Think() : 5 * Think());
     }
 
-    /// <summary>A process has ended, so its connections are closed.</summary>
+    /// <summary>Called when the process of a node has ended, which closes the connections to the node.</summary>
     public void OnNodeEnded(int node)
     {
         if (_underWay?.Node == node)
@@ -234,7 +234,10 @@ internal sealed class SimulatedClient
         return _cluster.Clients.Requests.Draw(_random, _usesKeys);
     }
 
-    /// <summary>Some clients also have a consumer. The consumer's requests go to the node of the session.</summary>
+    /// <summary>
+    /// Returns the next request of the client's session, or null. A client sometimes opens a session with a consumer. All
+    /// requests of a session go to the same node.
+    /// </summary>
     private ClientRequest? NextOfSession()
     {
         if (_session is { IsOpen: true } session)
@@ -277,7 +280,9 @@ internal sealed class SimulatedClient
         _pending = new PendingGone(node, node.ProcessNumber, gone);
     }
 
-    /// <summary>The client times out. Some clients close their connection, so that the node notices.</summary>
+    /// <summary>
+    /// Abandons the current operation after a timeout. Usually the client also closes its connection, so that the node notices.
+    /// </summary>
     private void GiveUp()
     {
         if (_pending is { } pending && pending.Node.ProcessNumber == pending.ProcessNumber && _random.Percent(70))
@@ -289,9 +294,9 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// Remembers a request to resend later. If keys expire soon, the resent request counts as new. Then publishes are not
-    /// remembered, because a message that is published twice would confuse the checks. Creating a topic again or receiving
-    /// another message is harmless.
+    /// Stores a request, so that the client can resend it later. If keys expire quickly, the resent request may be executed
+    /// again. In this case publishes are not stored, because a message that is published twice would confuse the checks. Creating
+    /// a topic again or receiving another message is harmless.
     /// </summary>
     private void Remember(ClientRequest request, bool isDone)
     {

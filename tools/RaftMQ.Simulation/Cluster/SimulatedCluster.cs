@@ -58,7 +58,7 @@ internal sealed class SimulatedCluster
     /// <summary>How often a node became the leader of a term higher than the terms of all earlier leaders.</summary>
     public int LeaderChanges { get; set; }
 
-    /// <summary>The node that leads the latest term, or null.</summary>
+    /// <summary>Returns the leader with the highest term among these nodes, or null.</summary>
     public static SimulatedNode? LeaderOf(IEnumerable<SimulatedNode> nodes) =>
         nodes.Where(node => node.Replica?.Core.Role == Role.Leader).MaxBy(node => node.Replica!.Core.CurrentTerm);
 
@@ -103,7 +103,7 @@ internal sealed class SimulatedCluster
         }
     }
 
-    /// <summary>A node refuses to start, because its data folder is damaged.</summary>
+    /// <summary>Called when a node refuses to start because its data folder is damaged.</summary>
     public void OnBroken(SimulatedNode node) => Faults.OnBroken(node);
 
     private void Dispatch(in ScheduledEvent due)

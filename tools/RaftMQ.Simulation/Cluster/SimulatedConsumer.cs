@@ -30,8 +30,8 @@ internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox o
     public void OnEnded(SubscriptionEnd end) => End = end;
 
     /// <summary>
-    /// Requires that the consumer received its deliveries of the committed log, once and in order (I16). Deliveries may be
-    /// missing only if the consumer was told that its subscription is lost.
+    /// Checks that the consumer received the deliveries that the committed log assigns to it, exactly once and in order (I16).
+    /// Deliveries may be missing only if the consumer was told that its subscription is lost.
     /// </summary>
     /// <param name="applied">The last entry that the consumer's node has applied.</param>
     public void RequireDeliveries(SimulatedCluster cluster, ulong applied)

@@ -15,7 +15,7 @@ internal sealed class SimulatedDiskThread(
     IDiskWorker worker,
     int number)
 {
-    /// <summary>The length of a tick, see <see cref="IDiskWorker.WorkInBackground"/>.</summary>
+    /// <summary>The interval between two background ticks; see <see cref="IDiskWorker.WorkInBackground"/>.</summary>
     public const long TickUs = 50_000;
 
     private const long LoopUs = 200;
@@ -30,10 +30,10 @@ internal sealed class SimulatedDiskThread(
     private bool _wakesForWork;
     private long _nextTickAt;
 
-    /// <summary>The work of the last step.</summary>
+    /// <summary>The work items that the last call of <see cref="Run"/> executed.</summary>
     public List<DiskWork> Taken { get; } = [];
 
-    /// <summary>The results of the last step, until all of them are delivered.</summary>
+    /// <summary>The results of the last call of <see cref="Run"/>. The list is cleared when all results are delivered.</summary>
     public IReadOnlyList<DiskResult> Results => _results;
 
     /// <summary>When the thread last had work, in microseconds of simulated time.</summary>
@@ -51,7 +51,7 @@ internal sealed class SimulatedDiskThread(
         }
     }
 
-    /// <summary>The process starts, or continues after a pause.</summary>
+    /// <summary>Schedules the first wake-up of the thread. Called when the process starts or continues after a pause.</summary>
     public void Begin()
     {
         RestsSince = cluster.Now;
@@ -63,7 +63,9 @@ internal sealed class SimulatedDiskThread(
         }
     }
 
-    /// <summary>The disk is healthy again. Queued and running work takes no longer than on a healthy disk.</summary>
+    /// <summary>
+    /// Reschedules queued and running work with the latency of a healthy disk. Called when the disk is healthy again.
+    /// </summary>
     public void ShortenLatency()
     {
         if (_isBusy)
@@ -151,7 +153,7 @@ internal sealed class SimulatedDiskThread(
     }
 
     /// <summary>
-    /// The thread wakes up shortly after work is posted. All work that has arrived by then is executed together.
+    /// Schedules a wake-up shortly after work was posted. All work that arrives before the wake-up is executed together.
     /// </summary>
     private void WakeForWork()
     {

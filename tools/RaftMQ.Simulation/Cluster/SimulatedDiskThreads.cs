@@ -11,7 +11,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedDiskThreads : IDisposable
 {
-    /// <summary>After this idle time, the production code has marked its log as synced.</summary>
+    /// <summary>The idle time after which the production code has certainly marked the end of its log as synced.</summary>
     private const long RestUs = 3 * SimulatedDiskThread.TickUs;
 
     private readonly SimulatedProcess _process;
@@ -42,14 +42,14 @@ internal sealed class SimulatedDiskThreads : IDisposable
 
     public void Post(DiskWork work) => (work is LogWrite ? _logThread : _diskThread).Post(work);
 
-    /// <summary>The process starts, or continues after a pause.</summary>
+    /// <summary>Starts both threads. Called when the process starts or continues after a pause.</summary>
     public void Begin()
     {
         _logThread.Begin();
         _diskThread.Begin();
     }
 
-    /// <summary>The disk is healthy again.</summary>
+    /// <summary>Reschedules the work of both threads with the latency of a healthy disk.</summary>
     public void ShortenLatency()
     {
         _logThread.ShortenLatency();
@@ -88,7 +88,8 @@ internal sealed class SimulatedDiskThreads : IDisposable
             ObserveLog(thread);
             if (_logWorker.Syncs > syncs)
             {
-                // Only after writes. A sync mark may follow later, and is not part of the data that it marks.
+                // Record the end of the log only after a write was synced. A sync mark that is appended later must not count as
+                // synced data.
                 node.Disk.RecordLogEnd(_folder.Log.Writer.BytesLeft);
             }
         }

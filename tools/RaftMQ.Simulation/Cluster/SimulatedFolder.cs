@@ -16,7 +16,9 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
     private readonly Plan _plan = cluster.Plan;
     private bool _wasInterrupted;
 
-    /// <summary>Whether the folder is empty and has had no process yet. Then the next process is a new incarnation.</summary>
+    /// <summary>
+    /// Whether the folder is empty and no process has used it yet. If so, the next process is a new incarnation.
+    /// </summary>
     public bool IsNew { get; private set; } = true;
 
     /// <summary>The identity of the last process.</summary>
@@ -26,13 +28,13 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
     public bool KeepsIdentity =>
         !IsNew && !DataFolder.IsBeingSetAside(node.Disk) && node.Disk.List().Contains(SimulatedDisk.IdentityName);
 
-    /// <summary>64 random bits, never zero, because zero means that there is no id.</summary>
+    /// <summary>Returns a random 64-bit id. The id is never zero, because zero means that there is no id.</summary>
     public ulong DrawId() => ids.Next() | 1;
 
     public ReplicaFolder Open()
     {
-        // With an empty disk, the only initial node would create a second cluster. So the operator tells the node which cluster
-        // to join (`serve --join`).
+        // If the cluster began with a single node and this node has lost its disk, the node would create a second cluster. So the
+        // operator tells the node which cluster to join (`serve --join`).
         ClusterId joins = node.LostItsDisk && _plan.InitialNodes == 1 ? cluster.Model.Cluster!.Name : ClusterId.None;
         ReplicaFolder folder = ReplicaFolder.Open(
             node.Disk, new NodeId((uint)node.Id), _plan.Wal, DrawId, null, joins, node.Program.Understands);
@@ -41,7 +43,7 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
         return folder;
     }
 
-    /// <summary>The folder was opened and has passed the checks of the reference model.</summary>
+    /// <summary>Called when the folder has been opened and has passed the checks of the reference model.</summary>
     public void OnOpened(ReplicaFolder folder)
     {
         (LastIdentity, IsNew) = (folder.Identity, false);
@@ -50,11 +52,13 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     public void OnProcessEnded(ServerIdentity identity) => LastIdentity = identity;
 
-    /// <summary>The node has a new, empty disk.</summary>
+    /// <summary>Called when the node has got a new, empty disk.</summary>
     public void OnDiskReplaced() => IsNew = true;
 
     /// <summary>Empties the folder. A damaged folder is set aside.</summary>
-    /// <param name="damage">The damage; null to delete everything.</param>
+    /// <param name="damage">
+    /// The damage that was found. If null, the content of the folder is deleted instead of set aside.
+    /// </param>
     /// <param name="refusal">Why the folder must stay unchanged, or null.</param>
     /// <returns>False after a crash or a disk failure. The next start finishes the work.</returns>
     public bool TryEmpty(StorageDamagedException? damage, out string? refusal)

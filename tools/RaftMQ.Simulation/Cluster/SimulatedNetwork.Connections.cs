@@ -28,7 +28,9 @@ internal sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>The peers of a node have changed. The node connects to new peers and closes its links to former peers.</summary>
+    /// <summary>
+    /// Called when the peers of a node have changed. The node connects to new peers and closes its links to former peers.
+    /// </summary>
     public void SetPeers(SimulatedNode node)
     {
         for (int other = 1; other <= _nodes; other++)
@@ -79,7 +81,7 @@ internal sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>A node has joined a cluster, so its connections to members of other clusters end.</summary>
+    /// <summary>Called when a node has joined a cluster. Closes the node's connections to members of other clusters.</summary>
     public void Identify(SimulatedNode node)
     {
         for (int other = 1; other <= _nodes; other++)
@@ -134,7 +136,7 @@ internal sealed partial class SimulatedNetwork
         bool understand = Understand(from, to);
         if (!isMet || !MayTalk(from, to) || !understand)
         {
-            // The other process still runs, and messages on a later connection will arrive.
+            // Report no ended process: the other process still runs, so its messages on a later connection must arrive.
             OnRefused(link, due, endedProcess: 0);
             DialIn(due.Node, due.Other, RefusedRedialUs);
             return;
@@ -217,7 +219,10 @@ internal sealed partial class SimulatedNetwork
         node.Post(new LinkDownInput(server));
     }
 
-    /// <summary>Two nodes introduce themselves to each other. A node accepts its peers and members of the same cluster.</summary>
+    /// <summary>
+    /// Simulates the handshake, in which two nodes exchange their identities. Only a configured peer may connect, but the called
+    /// node also learns the address of any other member of its cluster.
+    /// </summary>
     /// <returns>Whether the connection is accepted.</returns>
     private bool Introduce(SimulatedNode from, SimulatedNode to)
     {

@@ -12,7 +12,10 @@ internal sealed partial class SimulatedNetwork
 {
     private const int SlowFactor = 20;
 
-    /// <summary>One in this many messages to an ended process reaches the next process of the node.</summary>
+    /// <summary>
+    /// The odds of a late delivery: one in this many Raft messages that were sent to an ended process reaches the next process of
+    /// the node.
+    /// </summary>
     private const int LateDeliveryOneIn = 8;
 
     private readonly SimulatedCluster _cluster;
@@ -40,7 +43,7 @@ internal sealed partial class SimulatedNetwork
     /// <summary>Called with each sent message and its arrival time. The time is null if the message is lost.</summary>
     public Action<PeerMessage, long?>? OnSent { get; set; }
 
-    /// <summary>The direction from one node to another.</summary>
+    /// <summary>The link from one node to another node.</summary>
     public Link this[int from, int to] => _links[(from * (_nodes + 1)) + to];
 
     /// <summary>Removes delays and losses between this node and other healthy nodes.</summary>

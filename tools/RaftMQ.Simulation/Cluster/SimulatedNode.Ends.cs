@@ -7,10 +7,12 @@ using RaftMQ.Storage;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>How a process ends, and what follows: a delayed restart, or an immediate restart with an empty folder.</summary>
+/// <summary>
+/// The part of the node that ends a process, and then restarts it: after a delay, or at once with an empty folder.
+/// </summary>
 internal sealed partial class SimulatedNode
 {
-    /// <summary>The process ends at once, by kill -9 or by a power failure.</summary>
+    /// <summary>Ends the process at once, like kill -9 or a power failure.</summary>
     public void Kill(bool powerIsLost)
     {
         if (!IsRunning)
@@ -24,7 +26,7 @@ internal sealed partial class SimulatedNode
         ScheduleRestart(powerIsLost);
     }
 
-    /// <summary>The replica has ended by itself.</summary>
+    /// <summary>Called when the replica has ended without a crash: it was stopped, or it abandoned its cluster.</summary>
     public void OnReplicaEnded(ReplicaEnd end)
     {
         switch (end.Reason)
@@ -39,7 +41,9 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>The program refuses the version of its folder. The operator installs the newer program.</summary>
+    /// <summary>
+    /// Called when the program is too old for the version of its data folder. The operator installs the newer program.
+    /// </summary>
     private void OnVersionRefused(string reason)
     {
         Program.RecordRefusal(reason);
@@ -48,14 +52,14 @@ internal sealed partial class SimulatedNode
         ScheduleRestart(powerIsLost: false);
     }
 
-    /// <summary>A disk thread cannot continue.</summary>
+    /// <summary>Called when a disk operation has failed and the disk thread cannot continue. Stops the process.</summary>
     public void OnDiskFailed(Exception failure)
     {
         Causes.Require(failure);
         ShutDown(failure.Message);
     }
 
-    /// <summary>A disk thread has found damage.</summary>
+    /// <summary>Called when a disk thread has found damaged data. Restarts the node with an empty folder.</summary>
     public void OnDamageMet(StorageDamagedException damage)
     {
         if (Causes.IsExplained(damage, "reads damage"))
@@ -78,8 +82,8 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// The replica has abandoned its cluster or found damage. The folder is emptied, and a new process starts at once. The new
-    /// process inherits the unhandled requests, because in production both replicas run in one operating system process
+    /// Empties the folder and starts a new process at once. Called when the replica has abandoned its cluster or found damage.
+    /// The new process inherits the unhandled requests, because in production both replicas run in one operating system process
     /// (<c>RaftNode</c>).
     /// </summary>
     /// <param name="damage">The damage that was found, or null.</param>

@@ -8,15 +8,17 @@ using RaftMQ.Storage;
 
 namespace RaftMQ.Simulation.Cluster;
 
-/// <summary>How a process starts, and how a failed start is handled.</summary>
+/// <summary>The part of the node that starts a process and handles failed starts.</summary>
 internal sealed partial class SimulatedNode
 {
-    /// <summary>After this many failed starts, an operator replaces an unreadable disk.</summary>
+    /// <summary>The number of failed starts after which an operator replaces an unreadable disk.</summary>
     private const int MaxFailedStarts = 3;
 
     private int _failedStarts;
 
-    /// <summary>The supervisor starts a process, unless a process is already running.</summary>
+    /// <summary>
+    /// Starts a process, as the node's supervisor would. Does nothing if a process runs or the node must stay down.
+    /// </summary>
     public void Start()
     {
         if (IsRunning || IsBroken || StaysDown)
@@ -33,7 +35,8 @@ internal sealed partial class SimulatedNode
             ReplicaFolder folder = Folder.Open();
             if (tail is not null && Disk.List().Contains(tail) && !Disk.Contents(tail).Span.SequenceEqual(found.Span))
             {
-                // Recovery rewrites the complete records of the last segment. So any difference is an incomplete record.
+                // Recovery rewrites the last segment with only its complete records. So if the file has changed, recovery has
+                // removed an incomplete record.
                 _cluster.Situations.Count(Situation.TornTailCut);
             }
 
@@ -62,7 +65,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>The folder is unusable. The node waits until an operator replaces the disk.</summary>
+    /// <summary>Marks the folder as unusable. The node then waits until an operator replaces the disk.</summary>
     public void Break(string damage)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: damage);
@@ -94,8 +97,8 @@ internal sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// The folder cannot be opened because of damage. The folder is set aside, and the node starts as a new incarnation
-    /// (<c>RaftNode</c>). If the folder cannot be set aside, an operator replaces the disk.
+    /// Called when the folder cannot be opened because of damage. The folder is set aside, and the node starts as a new
+    /// incarnation (like <c>RaftNode</c>). If the folder cannot be set aside, an operator replaces the disk.
     /// </summary>
     private void OnDamagedFolder(StorageDamagedException damage)
     {
@@ -119,7 +122,10 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>A disk that fails or is full may recover. A disk with unreadable sectors does not.</summary>
+    /// <summary>
+    /// Handles a start that failed with a disk error. The start is retried, because a failing or full disk may recover. A disk
+    /// with unreadable sectors never recovers, so it is replaced after a few attempts.
+    /// </summary>
     private void OnFailedStart(Exception failure)
     {
         _cluster.Trace.Record(_cluster.Now, Id, TraceKind.Refused, text: failure.Message);

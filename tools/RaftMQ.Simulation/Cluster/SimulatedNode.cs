@@ -75,7 +75,8 @@ internal sealed partial class SimulatedNode
     public long StalledUntil { get; private set; }
 
     /// <summary>
-    /// The highest snapshot offset that the node ever received. A new transfer that repeats a part does not raise this value.
+    /// The highest byte offset in a snapshot that the node has ever received. A restarted transfer raises this value only when it
+    /// gets further than all earlier transfers.
     /// </summary>
     public long FurthestOfSnapshots { get; set; }
 
@@ -85,7 +86,8 @@ internal sealed partial class SimulatedNode
     public ClockInput Clocks() => new(Clock.MonotonicMs(_cluster.Now), Clock.WallMs(_cluster.Now));
 
     /// <summary>
-    /// Whether an enabled random setting applies this time: in a quarter of the calls, until the node is healed.
+    /// Decides at random whether a setting that disturbs the node applies to this call. An enabled setting applies to a quarter
+    /// of the calls, until the faults of the node have ended.
     /// </summary>
     public bool AppliesNow(bool isOn) => isOn && !_cluster.Network.IsHealthy(Id) && _random.Percent(25);
 
@@ -118,7 +120,7 @@ internal sealed partial class SimulatedNode
     /// <summary>Stalls the disk for a while. Afterwards the disk writes all queued work at once.</summary>
     public void StallDisk(long length) => StalledUntil = _cluster.Now + length;
 
-    /// <summary>The disk is healthy again.</summary>
+    /// <summary>Ends a disk stall, and gives the pending disk work the latency of a healthy disk.</summary>
     public void ShortenDiskLatency()
     {
         StalledUntil = 0;
@@ -137,7 +139,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>An operator replaces the disk with an empty disk.</summary>
+    /// <summary>Replaces the disk with an empty disk, as an operator would, and schedules a restart.</summary>
     public void LoseDisk()
     {
         Kill(powerIsLost: false);

@@ -42,7 +42,9 @@ internal sealed class SimulatedOutbox(SimulatedCluster cluster, SimulatedProcess
         return sent;
     }
 
-    /// <summary>A read of bodies has ended. If the read was refused, the next <see cref="Send"/> retries.</summary>
+    /// <summary>
+    /// Called when a read of message bodies has ended. If the read was refused, the next <see cref="Send"/> retries.
+    /// </summary>
     public void OnLoaded(in ReadResult<IReadOnlyList<ReceivedMessage>> result)
     {
         if (result.Outcome == RequestOutcome.Replied)

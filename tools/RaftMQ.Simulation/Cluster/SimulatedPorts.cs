@@ -27,7 +27,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
     /// <summary>See <see cref="SimulatedProcess.ReceivesSnapshot"/>.</summary>
     public bool ReceivesSnapshot { get; private set; }
 
-    /// <summary>The replica is about to handle an input.</summary>
+    /// <summary>Called just before the replica handles an input.</summary>
     public void OnInput(ReplicaInput input)
     {
         if (input is ClockInput now)
@@ -132,7 +132,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
 
     void IReplicaPorts.Reply(in DirectReply reply)
     {
-        // No simulated client asks for replies.
+        // No simulated client uses direct replies.
     }
 
     void IReplicaPorts.Report(ReplicaEvent happened)
@@ -140,7 +140,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         Trace(TraceKind.Report, text: happened.ToString());
         if (happened is OlderCopyDetected)
         {
-            // The simulator never restores a folder from a backup.
+            // This event is always a bug here, because the simulator never restores a folder from a backup.
             cluster.Findings.Report("I20", $"node {_node.Id} has lost data that it had confirmed: {happened}");
         }
         else if (happened is VersionRefused refused)
@@ -222,7 +222,10 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
         }
     }
 
-    /// <summary>Counts the runs that this leader ends before the lost-node timeout of their nodes has expired.</summary>
+    /// <summary>
+    /// Counts the runs that this leader ends early, that is, before the node of the run has been silent for the lost-node
+    /// timeout.
+    /// </summary>
     private void CountEndedRuns(LogWrite write)
     {
         foreach (LogEntry entry in write.Records.Entries.Where(entry => entry.Kind == EntryKind.Command))

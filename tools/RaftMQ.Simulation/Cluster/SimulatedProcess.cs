@@ -103,7 +103,7 @@ internal sealed class SimulatedProcess : IDisposable
         ScheduleTurn();
     }
 
-    /// <summary>A client sends a request.</summary>
+    /// <summary>Passes a client's request to the replica.</summary>
     /// <returns>The input to post if the client disconnects; null if the node has too many requests.</returns>
     public ReplicaInput? Submit(ClientRequest asked, Attempt attempt)
     {
@@ -120,7 +120,7 @@ internal sealed class SimulatedProcess : IDisposable
         return new RequestGoneInput(request);
     }
 
-    /// <summary>The replica has completed a client's request.</summary>
+    /// <summary>Called when the replica has completed a client's request. Checks that no request is completed twice.</summary>
     public void OnEnded(Attempt attempt)
     {
         _requestsUnderWay--;
@@ -132,7 +132,7 @@ internal sealed class SimulatedProcess : IDisposable
         attempt.HasEnded = true;
     }
 
-    /// <summary>The state was restored from a snapshot, either the node's own or the leader's.</summary>
+    /// <summary>Called when the state was restored from a snapshot, either the node's own or the leader's.</summary>
     public void OnRestored(RestoredState state)
     {
         RestoredUpTo = state.Metadata.Last.Index.Value;
@@ -180,7 +180,7 @@ internal sealed class SimulatedProcess : IDisposable
         }
     }
 
-    /// <summary>An operator stops the process, for example to restart it.</summary>
+    /// <summary>Asks the process to stop gracefully, as an operator does before a restart.</summary>
     public void Stop(bool handOver)
     {
         if (!IsStopping)

@@ -30,7 +30,7 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
         }
     }
 
-    /// <summary>The next process runs this program.</summary>
+    /// <summary>Sets the program that the next process will run.</summary>
     public void Install(ClusterVersions program)
     {
         Understands = program;
@@ -38,8 +38,8 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     }
 
     /// <summary>
-    /// The program is too old for a connection, an entry or a snapshot. An operator reads the error in the log and upgrades the
-    /// node.
+    /// Schedules an upgrade, as an operator does after reading the error in the log. Called when the program is too old for a
+    /// connection, an entry or a snapshot.
     /// </summary>
     public void ScheduleUpgrade()
     {
@@ -54,7 +54,9 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
         }
     }
 
-    /// <summary>The program refuses a version in its folder or from a peer.</summary>
+    /// <summary>
+    /// Records that the program refused a version in its folder or from a peer. A refusal by the newer program violates I24.
+    /// </summary>
     public void RecordRefusal(string reason)
     {
         cluster.Situations.Count(Situation.VersionRefused);

@@ -64,7 +64,10 @@ internal sealed class SimulatedSession
         return _planned.Peek();
     }
 
-    /// <summary>A request of the client has ended. Settles and the end of the session are retried if they got no reply.</summary>
+    /// <summary>
+    /// Called when a request of the client has ended. Settle requests and the request that ends the session are retried if they
+    /// got no reply.
+    /// </summary>
     public void OnEnded(ClientRequest request, Ending ending)
     {
         bool mustRepeat = ending != Ending.Replied && request.Request?.Kind is OperationKind.Settle or OperationKind.EndSession;
@@ -81,7 +84,7 @@ internal sealed class SimulatedSession
         int kind = _random.Below(100);
         if (!Newest.HasSubscribed || _consumers.Exists(consumer => consumer.End == SubscriptionEnd.Lost))
         {
-            // The client sends these settles before it learns that its connection is closed.
+            // The client sends these settle requests before it learns that its connection is closed.
             PlanSettles(_unsettled, SettleOutcome.Accept);
             PlanEnd(isLost: true);
         }

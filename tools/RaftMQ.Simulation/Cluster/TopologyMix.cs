@@ -55,7 +55,10 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         return new DeclareQueue(queue, settings) { MustBeNew = random.Percent(50) };
     }
 
-    /// <summary>A queue that is deleted with its session, with its last consumer, or when briefly unused.</summary>
+    /// <summary>
+    /// Returns the declaration of a temporary queue. The queue is deleted after a short time without use, and may also be deleted
+    /// with its session or its last consumer.
+    /// </summary>
     public DeclareQueue DrawTemporaryQueue(RandomSource random, QueueName queue, uint session) => new(
         queue,
         DrawSettings(random) with { AutoDelete = random.Percent(40), ExpiresUnusedMs = random.Between(200, 1_000) },
@@ -63,7 +66,9 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
 
-    /// <summary>A policy of <c>/v1</c>, or a policy of the management API with an equivalent pattern.</summary>
+    /// <summary>
+    /// Returns a random policy, in the format of either <c>/v1</c> or the management API. Both formats match the same queues.
+    /// </summary>
     private static Policy DrawPolicy(RandomSource random, uint host)
     {
         int pattern = random.Below(_patterns.Length);

@@ -3,9 +3,9 @@ using RaftMQ.Storage;
 namespace RaftMQ.Simulation.Disk;
 
 /// <summary>
-/// Damage to durable data: flipped bits, unreadable pages, misdirected writes and reads. The page cache may still have the right
-/// data. The last write of the log is never damaged while nothing follows it, because no log can distinguish such damage from a
-/// torn write. The protection ends when the idle log has written its synced-up-to mark after the last write.
+/// The part of the disk that damages durable data: flipped bits, unreadable pages, misdirected writes and reads. The page cache
+/// may still have the right data. The last write of the log is protected from damage, because no log can distinguish such damage
+/// from a torn write. The protection ends when the idle log has appended a sync mark, which says that the last write was synced.
 /// </summary>
 public sealed partial class SimulatedDisk
 {
@@ -27,7 +27,7 @@ public sealed partial class SimulatedDisk
 
     /// <summary>
     /// Whether the last write of the log is protected from damage. If false, only the data after the recorded end of the log is
-    /// protected: the synced-up-to mark, if any.
+    /// protected. This data is the sync mark, if there is a mark.
     /// </summary>
     public bool SparesLastWrite { get; set; } = true;
 
@@ -39,7 +39,8 @@ public sealed partial class SimulatedDisk
         _misread is not null || _names.Concat(_durableNames).Any(file => MayBeRead(file.Key) && _damaged.Contains(file.Value));
 
     /// <summary>
-    /// The folder was opened. Earlier wrong reads no longer matter, unless their data may have been copied to a new file.
+    /// Called when the folder was opened. Forgets an earlier wrong read. But if the misread file no longer exists, its wrong data
+    /// may have been copied, so the last log segment counts as damaged.
     /// </summary>
     /// <param name="bytesLeft">The number of free bytes in the last segment of the log.</param>
     public void OnOpened(int bytesLeft)
@@ -107,12 +108,14 @@ public sealed partial class SimulatedDisk
     }
 
     /// <summary>
-    /// Makes one read return the bytes of another page: the next read that starts on a page that may be damaged.
+    /// Makes one read return the bytes of another page. The fault affects the next read that starts on a page that is not
+    /// protected from damage.
     /// </summary>
     public void MisdirectNextRead() => _misdirectNextRead = true;
 
     /// <summary>
-    /// Makes one read return the old content of a page (zeros in a log): the next read that starts on a page that may be damaged.
+    /// Makes one read return the old content of a page, which is zeros in a log. The fault affects the next read that starts on a
+    /// page that is not protected from damage.
     /// </summary>
     public void MakeNextReadStale() => _nextReadIsStale = true;
 
@@ -125,7 +128,7 @@ public sealed partial class SimulatedDisk
             (false, false, false, false, -1);
     }
 
-    /// <summary>Whether the cache still has the right content of a damaged page.</summary>
+    /// <summary>Decides at random whether the cache still has the right content of a damaged page.</summary>
     private bool IsCached() => _faults.Percent(50);
 
     private int ReadFrom(SimulatedFile file, int offset, Span<byte> buffer)
@@ -166,7 +169,7 @@ public sealed partial class SimulatedDisk
             [.. _names.Keys.Where(name => name == IdentityName || IsLog(name) || IsSnapshot(name) || IsOfBodies(name))];
         for (int attempt = 0; attempt < 20 && names.Length > 0; attempt++)
         {
-            // The sync mark matters only at the end of the log, and a random page is rarely there.
+            // Often aim at the end of the log. The sync mark matters only there, and a random page is rarely at the end.
             bool aimsAtTheEnd = !SparesLastWrite && _faults.Percent(75);
             string? newest = _faults.Percent(40) ? Array.FindLast(names, IsSnapshot) : null;
             string name = newest is not null ? newest
@@ -206,7 +209,7 @@ public sealed partial class SimulatedDisk
 
     private int SparedFrom(SimulatedFile file)
     {
-        // A mark needs a page after the end of the log.
+        // The log can have a sync mark only if the segment has room for a page after the end of the log.
         bool isMarked = !SparesLastWrite && ReferenceEquals(file, _logEndsIn) && _logEnd * SimulatedFile.PageBytes < file.Length;
         return isMarked ? _logEnd : file.LastSyncedFrom;
     }

@@ -3,7 +3,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Simulation.Disk;
 
-/// <summary>The simulated machine stopped at this point.</summary>
+/// <summary>Thrown to simulate that the machine stops at this point.</summary>
 public sealed class SimulatedCrashException() : Exception("the simulated machine stopped here");
 
 /// <summary>
@@ -51,7 +51,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     /// <summary>The number of writes that ended within a page.</summary>
     public int PartialPageWrites { get; private set; }
 
-    /// <summary>Pages of the log that are written and not synced.</summary>
+    /// <summary>The number of log pages that are written but not synced.</summary>
     public int UnsyncedLogPages
     {
         get
@@ -76,38 +76,42 @@ public sealed partial class SimulatedDisk : IFileSystem
     public int FailedSyncsPerMillion { get; set; }
 
     /// <summary>
-    /// How many in a million changes of file names and syncs of the folder fail. A failed operation changes nothing.
+    /// The failure rate, per million, of operations that create, rename or delete a file, or sync the folder. A failed operation
+    /// changes nothing.
     /// </summary>
     public int FailedNameChangesPerMillion { get; set; }
 
     /// <summary>How many writes in a million stop in the middle with an error.</summary>
     public int ShortWritesPerMillion { get; set; }
 
-    /// <summary>How many reads in a million find that the file was evicted from the cache, if disk and cache differ.</summary>
+    /// <summary>
+    /// The rate, per million reads, at which a file is evicted from the cache just before the read. Applies only to files whose
+    /// cached content differs from the disk.
+    /// </summary>
     public int EvictionsPerMillion { get; set; }
 
     /// <summary>How often an operation failed, found no space, or returned different data than before.</summary>
     public long Failures { get; private set; }
 
-    /// <summary>The next sync of a file fails, and marks its pages as clean.</summary>
+    /// <summary>Makes the next sync of a file fail. The failed sync still marks its pages as clean.</summary>
     public void FailNextSync() => _failNextSync = true;
 
-    /// <summary>The next write stops in the middle with an error.</summary>
+    /// <summary>Makes the next write stop in the middle with an error.</summary>
     public void ShortenNextWrite() => _shortenNextWrite = true;
 
     /// <summary>
-    /// The machine stops after this number of operations. Each later operation throws <see cref="SimulatedCrashException"/>.
+    /// Makes the machine stop after this number of operations. Each later operation throws <see cref="SimulatedCrashException"/>.
     /// </summary>
     public void CrashAfter(int operations) => _operationsLeft = operations;
 
-    /// <summary>The process has ended, and the machine continues. All written data can still be read.</summary>
+    /// <summary>Simulates the end of a process while the machine keeps running. All written data can still be read.</summary>
     public void RestartProcess()
     {
         _operationsLeft = -1;
         _locks = 0;
     }
 
-    /// <summary>The power has failed. Unsynced data is kept, lost or damaged.</summary>
+    /// <summary>Simulates a power failure. Unsynced data is kept, lost or damaged.</summary>
     /// <returns>The number of unsynced pages that were kept or damaged. Recovery may see these pages as a torn write.</returns>
     public int Crash()
     {
@@ -145,7 +149,7 @@ public sealed partial class SimulatedDisk : IFileSystem
     public ReadOnlyMemory<byte> Contents(string name) => _names[name].Contents;
 
     /// <summary>
-    /// Returns a disk with the same content, for another attempt from the same state. Unsynced data is durable in the copy.
+    /// Returns a copy of this disk, so that a test can start again from the same state. Unsynced data is durable in the copy.
     /// </summary>
     public SimulatedDisk Copy(ulong seed)
     {
@@ -228,8 +232,8 @@ public sealed partial class SimulatedDisk : IFileSystem
     }
 
     /// <summary>
-    /// Changes of one name reach the disk in order. Changes of different names are independent. If a change is lost, later
-    /// changes of the same name are lost, too.
+    /// Decides at random which unsynced changes of file names survive a power failure. Changes of one name reach the disk in
+    /// order: if a change is lost, later changes of the same name are lost, too. Changes of different names are independent.
     /// </summary>
     private void LoseNames()
     {

@@ -21,7 +21,7 @@ internal sealed class SimulatedFile
     private byte[] _saved = [];
     private int _savedBytes;
 
-    /// <summary>The start of the content. The rest, up to <see cref="Length"/>, is zeros.</summary>
+    /// <summary>The first bytes of the content. The remaining bytes, up to <see cref="Length"/>, are zeros.</summary>
     private byte[] _stored = [];
     private int _durableLength;
 
@@ -31,7 +31,9 @@ internal sealed class SimulatedFile
 
     public int UnsyncedPages => _unsynced.Count;
 
-    /// <summary>The first page of the last sync that wrote data. Every earlier page is followed by newer data.</summary>
+    /// <summary>
+    /// The index of the first page that the last non-empty sync wrote. Earlier pages are not part of the last write.
+    /// </summary>
     public int LastSyncedFrom { get; private set; } = int.MaxValue;
 
     public int LastSynced { get; private set; } = -1;
@@ -40,7 +42,8 @@ internal sealed class SimulatedFile
     public bool DiffersFromDisk => _onDisk is { Count: > 0 };
 
     /// <summary>
-    /// The whole content, allocated on first use. Spare segments and the reserve hold only zeros, and most never need the memory.
+    /// The whole content of the file. The array is allocated on first use, because spare segments and the reserve file hold only
+    /// zeros and are rarely read.
     /// </summary>
     private byte[] Cached
     {
@@ -105,7 +108,7 @@ internal sealed class SimulatedFile
         ForgetUnsynced();
     }
 
-    /// <summary>A sync has failed: its pages are marked as clean, although they are not on the disk.</summary>
+    /// <summary>Simulates a failed sync: marks the unsynced pages as clean, although they are not on the disk.</summary>
     public void MarkCleanWithoutSync()
     {
         _onDisk ??= [];
@@ -140,7 +143,7 @@ internal sealed class SimulatedFile
         _onDisk = null;
     }
 
-    /// <summary>The power fails, and the cache is lost. Each unsynced page is kept, lost or damaged.</summary>
+    /// <summary>Simulates a power failure: the cache is lost, and each unsynced page is kept, lost or damaged.</summary>
     /// <returns>The number of unsynced pages that were kept or damaged.</returns>
     public int LosePower(RandomSource random)
     {

@@ -14,7 +14,9 @@ internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource
 
     private readonly HashSet<int> _held = [];
 
-    /// <summary>May keep a new node down until more nodes are added, or until the operator stops waiting.</summary>
+    /// <summary>
+    /// Sometimes stops the node that a change adds. The node stays down until <see cref="StartWhenAdded"/> starts it.
+    /// </summary>
     public void DelaySome(ClusterChange change)
     {
         if (change.AddedNode is { } comes && random.Percent(60))

@@ -25,7 +25,8 @@ internal static class ConsumerFaults
             (long cutFrom, long jumpFrom, long killFrom) =
                 (random.Between(0, events / 2), random.Between(0, events), random.Between(0, events));
 
-            // A long partition uses up much of a simulation.
+            // Cut off a node only rarely if the lost-node timeout is long, because the partition would use up much of the
+            // simulation.
             bool cuts = random.Percent(10) || plan.Replica.LostNodeMilliseconds <= ShortCutMs;
             if (plan.IsOn(FaultKind.Partition) && plan.InitialNodes >= 3 && cuts)
             {
@@ -45,7 +46,8 @@ internal static class ConsumerFaults
     }
 
     /// <summary>
-    /// A node has saved a snapshot in which a queue has pending work. The node is killed, to restart from this snapshot.
+    /// Called when a node has saved a snapshot in which a queue has pending work. May kill the node, so that the node restarts
+    /// from this snapshot.
     /// </summary>
     public static void OnWorkSaved(SimulatedCluster cluster, SimulatedNode node)
     {

@@ -38,8 +38,9 @@ internal static class DiskDamage
     }
 
     /// <summary>
-    /// In half of the cases, waits up to ten seconds for the log to be idle. An idle log has marked its last write as synced.
-    /// Only then may the last write be damaged: without the mark, recovery cannot distinguish damage from a torn write.
+    /// Calls <paramref name="damage"/> when the log is idle, or when <paramref name="waits"/> retries are used up (at most ten
+    /// seconds). An idle log has marked its last write as synced. Only then may the last write be damaged: without the mark,
+    /// recovery cannot distinguish damage from a torn write.
     /// </summary>
     private static void DamageWhenIdle(SimulatedCluster cluster, SimulatedNode node, int waits, Action damage)
     {

@@ -20,11 +20,13 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
 
     public LateOpenRuns LateOpenRuns { get; } = new(cluster, plan);
 
-    /// <summary>The requested changes that may still start. The last requested change is always included.</summary>
+    /// <summary>
+    /// The requested cluster changes that may still take effect: the changes that await a response, and the newest change.
+    /// </summary>
     public IReadOnlyList<ClusterChange> Changes =>
         [.. _asked.Where(change => change.IsAwaited || change == _asked[^1]).Select(change => change.Request.Change)];
 
-    /// <summary>Whether an operator may still get a response.</summary>
+    /// <summary>Whether any requested cluster change still awaits its response.</summary>
     public bool AwaitsChanges => _asked.Exists(change => change.IsAwaited);
 
     /// <summary>Plans the faults.</summary>
@@ -48,7 +50,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         Upgrades.Plan(cluster, plan, events);
     }
 
-    /// <summary>Starts no more faults.</summary>
+    /// <summary>Ends the fault phase. Planned faults that have not started are skipped.</summary>
     public void End() => _ended = true;
 
     /// <summary>Plans a fault for when the event count reaches <paramref name="events"/>.</summary>
@@ -60,7 +62,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     public void Record(string what, long a, long b = 0) =>
         cluster.Trace.Record(cluster.Now, 0, TraceKind.Fault, a, b, text: what);
 
-    /// <summary>An operator asks a node for a change.</summary>
+    /// <summary>Sends a cluster change to a node, as an operator would.</summary>
     public void Ask(ClusterChange change, SimulatedNode node)
     {
         _asked.RemoveAll(earlier => !earlier.IsAwaited);
@@ -69,7 +71,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         node.Post(new RequestInput(_asked[^1].Request));
     }
 
-    /// <summary>The next crash during a disk operation is a power failure.</summary>
+    /// <summary>Turns the next crash during a disk operation into a power failure.</summary>
     public void PowerGoesWithTheDisk() => _powerGoesWithTheDisk = true;
 
     public bool LosesPowerWithTheDisk()
@@ -80,8 +82,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Whether the vulnerable nodes may lose durable data now. All other members must be voters and a majority, so that they have
-    /// every committed entry.
+    /// Whether the vulnerable nodes (<see cref="Runs.Plan.Vulnerable"/>) may lose durable data now. All other members must be
+    /// voters and form a majority, so that they have every committed entry.
     /// </summary>
     public bool MayLoseVulnerableNodes()
     {
@@ -110,9 +112,9 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     public bool IsSound(Membership membership) => Majorities.IsMajority(membership, voter => !IsVulnerable(voter.Node));
 
     /// <summary>
-    /// Whether the nodes that cannot lose data stay a majority in every configuration that can result from this change, the
-    /// requested changes and the logs. A node that may be removed does not count. A vulnerable node counts as soon as a change or
-    /// a configuration includes the node.
+    /// Whether the nodes that cannot lose data stay a majority after this change. The method considers every configuration that
+    /// can result from this change, from earlier requested changes, and from the logs of the nodes. A node that may be removed is
+    /// not counted. A vulnerable node is counted as soon as a change or a configuration includes the node.
     /// </summary>
     public bool KeepsIntactMajority(ClusterChange change)
     {
@@ -133,7 +135,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     private bool IsVulnerable(NodeId node) => plan.Vulnerable.Contains((int)node.Value);
 
     /// <summary>
-    /// A leader is about to send a new configuration. If the leader is cut off now, another leader may revert the configuration.
+    /// Called when a leader is about to send a new configuration. Sometimes cuts off the leader, so that another leader may
+    /// revert the configuration.
     /// </summary>
     public void OnChange(SimulatedNode leader)
     {
@@ -145,8 +148,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a new term and log entries in one write. If the power fails now, the term may be stored without the entries,
-    /// or the reverse.
+    /// Called when a node writes a new term and log entries in one write. Sometimes makes the power fail, so that the term may be
+    /// stored without the entries, or the entries without the term.
     /// </summary>
     public void OnTermWithLog(SimulatedNode node)
     {
@@ -159,8 +162,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// A node writes a truncation and new entries in one write. If the write fails now, the truncation may be stored without the
-    /// entries.
+    /// Called when a node writes a truncation and new entries in one write. Sometimes makes the write fail, so that the
+    /// truncation may be stored without the entries.
     /// </summary>
     public void OnTruncation(SimulatedNode node)
     {
@@ -171,7 +174,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         }
     }
 
-    /// <summary>A node can neither send nor receive for a while.</summary>
+    /// <summary>Blocks all messages from and to a node for a while.</summary>
     public void CutOff(SimulatedNode node, long lengthUs)
     {
         Turn(node, 1);
@@ -187,7 +190,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         }
     }
 
-    /// <summary>An operator may replace the disk of a node that refuses to start.</summary>
+    /// <summary>Called when a node refuses to start. May schedule the replacement of the node's disk.</summary>
     public void OnBroken(SimulatedNode node)
     {
         RandomSource random = plan.RandomFor(FaultKind.Corruption).Fork((ulong)node.Id);

@@ -5,7 +5,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// All machines are without power for 20 minutes. Nothing happens during the outage, so only the wall clocks are advanced.
+/// Simulates that all machines are without power for 20 minutes. Nothing happens during such an outage, so the simulator only
+/// advances the wall clocks.
 /// </summary>
 internal static class Outages
 {

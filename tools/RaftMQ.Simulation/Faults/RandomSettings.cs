@@ -61,8 +61,8 @@ internal sealed class RandomSettings
         (ShortensTurns, ShortensDiskSteps, DelaysTurns, DelaysTicks, ShortensIdleWait) =
             (DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes(), DrawSometimes());
         MaxBodyBytes = Math.Min(Wal.MaxPayloadBytes / 2, Vary(200, 1, 3_000));
-        // A simulation writes less log than production writes between two snapshots. So half of all simulations take snapshots,
-        // even with default settings.
+        // With the production threshold, a simulation would write too little log to reach a snapshot. So half of all simulations
+        // use a low threshold, even if random settings are off.
         (bool takesSnapshots, int snapshotLogBytes) = (_random.Percent(50), _random.OneOf<int>([1, 1_000, 10_000, 50_000]));
         Replica = Replica with
         {
@@ -97,7 +97,7 @@ internal sealed class RandomSettings
     /// <summary>Whether a quarter of the ticks are late.</summary>
     public bool DelaysTicks { get; }
 
-    /// <summary>Whether a disk counts as idle too early in a quarter of the cases.</summary>
+    /// <summary>Whether a quarter of the background ticks of a disk thread come early.</summary>
     public bool ShortensIdleWait { get; }
 
     /// <summary>The maximum number of simultaneous requests on one node.</summary>
@@ -106,7 +106,7 @@ internal sealed class RandomSettings
     /// <summary>The usual maximum size of a message body.</summary>
     public int MaxBodyBytes { get; }
 
-    /// <summary>How many bytes of a snapshot share a checksum.</summary>
+    /// <summary>The size of a snapshot chunk, in bytes. Each chunk has its own checksum.</summary>
     public int SnapshotChunkBytes { get; }
 
     /// <summary>How many bytes of a snapshot are written in one step, between other writes.</summary>
@@ -122,14 +122,17 @@ internal sealed class RandomSettings
     public bool AutomaticRepair { get; }
 
     /// <summary>
-    /// Whether each start of a node has a different small memory budget, so that the limit of the cluster changes.
+    /// Whether nodes have a small memory budget. Each start of a node draws a new budget, so that the memory limit of the cluster
+    /// changes.
     /// </summary>
     public bool HasLittleMemory => _random.Fork(11).Percent(20);
 
     /// <summary>Whether request keys expire during a simulation.</summary>
     public bool HasShortKeyWindow { get; }
 
-    /// <summary>Draws a flag that is true in a quarter of the simulations with random settings.</summary>
+    /// <summary>
+    /// Draws a flag. If random settings are on, the flag is true in a quarter of the simulations; otherwise it is false.
+    /// </summary>
     private bool DrawSometimes() => Vary(0, 1) == 1;
 
     private WalOptions DrawWal(int? segmentBytes)
@@ -166,7 +169,10 @@ internal sealed class RandomSettings
         SnapshotPatienceTicks = Vary(0, 40, 200),
     };
 
-    /// <summary>A request whose response was lost must time out within the liveness phase.</summary>
+    /// <summary>
+    /// Draws the request timeout, in milliseconds. The timeout is capped, because a request whose response was lost must time out
+    /// within the liveness phase.
+    /// </summary>
     private int DrawRequestTimeout(int leaderWait, int longest)
     {
         int timeout = Math.Min(leaderWait * Vary(2, 1, 3), longest);
@@ -191,8 +197,8 @@ internal sealed class RandomSettings
             MaxMessagesPerPurge = Vary(standard.MaxMessagesPerPurge, 1, 5),
         };
 
-        // Low work limits cut entries and throttle clients. These limits are drawn separately, because they matter even with
-        // default settings.
+        // With low work limits, entries are applied only in part and clients are throttled. These limits are drawn even if random
+        // settings are off, because both effects also occur with the default settings.
         RandomSource work = _random.Fork(12);
         limits = limits with
         {
@@ -200,14 +206,14 @@ internal sealed class RandomSettings
             MaxWorkPerRequest = work.Percent(10) ? 250 : standard.MaxWorkPerRequest,
         };
 
-        // Work stays pending for long only if all budgets are small together.
+        // Sometimes make all work budgets small at once. Only then does work stay pending for a long time.
         bool hasLeastWork = _isOn && _random.Fork(4).Percent(40);
         return hasLeastWork ? limits with { WorkPerRequest = 0, WorkPerMessage = 0, WorkPerAdvance = 4 } : limits;
     }
 
     /// <summary>
-    /// The standard value, or in a quarter of the cases one of the other values. The same random numbers are drawn if random
-    /// settings are off.
+    /// Returns the standard value or, in a quarter of the cases, one of the other values. If random settings are off, the method
+    /// always returns the standard value, but still draws the same random numbers.
     /// </summary>
     private int Vary(int standard, params ReadOnlySpan<int> others)
     {

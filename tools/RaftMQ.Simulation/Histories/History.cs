@@ -5,7 +5,8 @@ namespace RaftMQ.Simulation.Histories;
 /// <summary>What clients saw and what the cluster committed: the only input of the checks after a simulation.</summary>
 /// <param name="Operations">All attempts, in order of invocation.</param>
 /// <param name="Entries">
-/// The committed entries for the queues, in order of index. The settings of the first entry come first.
+/// The committed entries that the queue engine applies, in order of index. The first element holds the settings from the
+/// bootstrap entry.
 /// </param>
 public sealed record History(IReadOnlyList<Operation> Operations, IReadOnlyList<CommittedEntry> Entries);
 

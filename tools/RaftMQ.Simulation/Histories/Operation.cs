@@ -11,7 +11,9 @@ public enum Ending : byte
     /// </summary>
     Open,
 
-    /// <summary>The queues replied, at <see cref="Operation.Index"/>.</summary>
+    /// <summary>
+    /// The client received a reply from the queue engine. <see cref="Operation.Index"/> is the log index of the reply.
+    /// </summary>
     Replied,
 
     /// <summary>The request was refused and never takes effect.</summary>
@@ -33,7 +35,7 @@ public sealed class Operation
     /// <summary>The node and the process that received the request; the default if unknown.</summary>
     public (int Node, ulong Number) Process { get; init; }
 
-    /// <summary>Null for a read of the names of all queues.</summary>
+    /// <summary>The request; null for a read of the names of all queues.</summary>
     public QueueRequest? Request { get; init; }
 
     /// <summary>The logical time of sending. Every invocation and every end in a simulation has a different time.</summary>

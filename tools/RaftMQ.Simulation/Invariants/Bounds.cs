@@ -7,10 +7,15 @@ namespace RaftMQ.Simulation.Invariants;
 /// </summary>
 internal sealed class Bounds(Findings findings, RaftOptions options, int maxPayloadBytes)
 {
-    /// <summary>A new leader's no-op and a new configuration are always accepted.</summary>
+    /// <summary>
+    /// The number of entries by which a leader may exceed its limit: its no-op and a new configuration are always accepted.
+    /// </summary>
     private const int OwnEntries = 2;
 
-    /// <summary>The size of a configuration. The addresses of simulated nodes are short.</summary>
+    /// <summary>
+    /// The bytes by which a leader may exceed its limit. This is enough for a configuration, because the addresses of simulated
+    /// nodes are short.
+    /// </summary>
     private const int OwnBytes = 1_024;
 
     private readonly long _largestMessage = Math.Max(options.MaxAppendBytes, maxPayloadBytes);

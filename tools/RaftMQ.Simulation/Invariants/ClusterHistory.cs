@@ -21,8 +21,9 @@ internal sealed class ClusterHistory
     public ClusterId Name { get; }
 
     /// <summary>
-    /// The base from which log time follows the clocks: the log time of an entry in milliseconds, and the simulated time of its
-    /// proposal. The base is the first entry, or the last entry that jumped to the time of a majority.
+    /// The reference point for checking the speed of log time: the log time of an entry in milliseconds, and the simulated time
+    /// at which the entry was proposed. This entry is the first entry, or the last entry at which log time jumped forward to the
+    /// wall-clock time of a majority.
     /// </summary>
     public (long StampMs, long At)? TimeBase { get; set; }
 

@@ -5,7 +5,9 @@ using RaftMQ.Simulation.Traces;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>A committed entry is durable on a majority, and the commit index never falls (I6, I7, I9).</summary>
+/// <summary>
+/// Checks that a committed entry is durable on a majority, and that the commit index never decreases (I6, I7, I9).
+/// </summary>
 internal sealed class CommitRules(SimulatedCluster cluster, Observations observations)
 {
     public void Observe(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history, ulong ledIn)
@@ -44,7 +46,10 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
         }
     }
 
-    /// <summary>Checks the disks at the moment of the commit. Only incarnations in the current configuration count.</summary>
+    /// <summary>
+    /// Checks that an entry is durable on a majority at the moment of its commit. Only incarnations in the current configuration
+    /// count.
+    /// </summary>
     private void RequireDurableOnMajority(RaftCore core, ObservedServer observed, ulong commit, ulong ledIn)
     {
         cluster.Findings.Checks++;

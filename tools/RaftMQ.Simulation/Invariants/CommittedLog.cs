@@ -31,7 +31,9 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     public ulong TermOfCommit(ulong index) =>
         _committedIn[_committedIn.FindLastIndex(commit => commit.Index < index) + 1].Term;
 
-    /// <summary>The commit index of a node has changed.</summary>
+    /// <summary>
+    /// Called when the commit index of a node has changed. Checks the newly committed entries, and adds them to this log.
+    /// </summary>
     /// <param name="from">The previous commit index.</param>
     /// <param name="ledIn">The term in which the node was the leader; 0 if it was a follower.</param>
     public void Observe(RaftCore core, ServerId server, ulong from, ulong ledIn)
@@ -43,7 +45,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
             findings.Checks++;
             if (index < core.Log.Base.Index.Value)
             {
-                // The last entry of the snapshot is compared below. The state of the snapshot is checked, too.
+                // This entry is inside the node's snapshot. The loop compares only the last entry of the snapshot; another check
+                // compares the state of the snapshot.
                 continue;
             }
 
@@ -73,7 +76,7 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
         }
     }
 
-    /// <summary>A new leader has everything that was committed in earlier terms (§5.4.3).</summary>
+    /// <summary>Checks that a new leader has everything that was committed in earlier terms (§5.4.3).</summary>
     public void RequireIn(RaftCore core, ServerId leader)
     {
         findings.Checks++;
@@ -96,8 +99,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     }
 
     /// <summary>
-    /// A server truncates its log. No truncated entry may be committed. There is one exception: the server follows a leader of an
-    /// earlier term and has not heard of the term in which the entries were committed.
+    /// Checks that a server that truncates its log removes no committed entry. There is one exception: the server follows a
+    /// leader of an earlier term, and has not heard of the term in which the entries were committed.
     /// </summary>
     public void RequireNot(ObservedServer observed, ulong from)
     {
@@ -116,8 +119,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
     }
 
     /// <summary>
-    /// A server installs a snapshot. The snapshot must contain only committed entries, and the discarded log entries after the
-    /// snapshot must not be committed.
+    /// Checks a snapshot that a server installs. The snapshot must contain only committed entries, and the discarded log entries
+    /// after the snapshot must not be committed.
     /// </summary>
     public void RequireSnapshot(ObservedServer observed, LogPosition snapshot)
     {

@@ -33,7 +33,7 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
             .Where(later => later.Index > index).Select(later => later.Membership)];
     }
 
-    /// <summary>A server adds a configuration to its log.</summary>
+    /// <summary>Checks a configuration that a server appends to its log.</summary>
     public void OnAppended(SimulatedNode node, ObservedLog given, in LogEntry entry)
     {
         cluster.Findings.Checks++;
@@ -70,7 +70,7 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
         }
     }
 
-    /// <summary>A Raft core must use the last configuration in its log.</summary>
+    /// <summary>Checks that a Raft core uses the last configuration in its log.</summary>
     public void RequireInForce(RaftCore core, ObservedServer observed)
     {
         IReadOnlyList<(ulong Index, Membership Membership)> configurations = observed.Given.Configurations;
@@ -110,8 +110,8 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
         joint.OldVoters.Any(voter => voter.Node == incoming.Node);
 
     /// <summary>
-    /// A new voter must have the entries that were committed two catch-up rounds ago (thesis §4.2.1), so that a majority with the
-    /// new voter can commit.
+    /// Checks that each new voter has the entries that were committed two catch-up rounds ago (thesis §4.2.1). Otherwise a
+    /// majority that includes the new voter could not commit for a long time.
     /// </summary>
     private void RequireLog(RaftCore core, ObservedServer leader, Membership before, Membership next)
     {

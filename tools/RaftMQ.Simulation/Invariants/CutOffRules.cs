@@ -6,14 +6,17 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// No leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose such an entry,
-/// but never commits the entry. The rule needs clocks with the same rate.
+/// Checks that no leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose such
+/// an entry, but must never commit the entry. The rule is checked only if all clocks have the same rate.
 /// </summary>
 internal sealed class CutOffRules(SimulatedCluster cluster)
 {
     private (LogPosition Entry, uint Node)? _tooEarly;
 
-    /// <summary>The leader has appended an entry that ends a run.</summary>
+    /// <summary>
+    /// Called when a leader has appended an entry that ends a run. Remembers the entry if the process of the run still serves
+    /// clients.
+    /// </summary>
     public void OnProposed(LogPosition entry, RunInfo run)
     {
         cluster.Findings.Checks++;

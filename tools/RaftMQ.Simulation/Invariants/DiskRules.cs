@@ -65,7 +65,9 @@ internal sealed class DiskRules(
         observed.Give(write.Id, write.Records);
     }
 
-    /// <summary>The disk was synced, so everything written before is durable.</summary>
+    /// <summary>
+    /// Called after a sync of the log. Checks that no page is unsynced, and records the writes so far as durable.
+    /// </summary>
     public void OnSynced(SimulatedNode node, ulong write)
     {
         cluster.Findings.Checks++;
@@ -80,7 +82,7 @@ internal sealed class DiskRules(
         observations.RecordVote(observed, node.Replica!.Identity.Cluster);
     }
 
-    /// <summary>The last piece of a snapshot is written to the disk.</summary>
+    /// <summary>Called when the last piece of a snapshot is passed to the disk. Checks the snapshot.</summary>
     public void OnInstalling(SimulatedNode node, LogPosition snapshot)
     {
         ObservedServer observed = observations.StateOf(node);
@@ -97,11 +99,11 @@ internal sealed class DiskRules(
         }
     }
 
-    /// <summary>The disk has replaced the log by a snapshot.</summary>
+    /// <summary>Called when the disk has replaced the log with a snapshot.</summary>
     public void OnInstalled(SimulatedNode node, LogPosition snapshot) =>
         observations.StateOf(node).Durable.Install(snapshot, observations.HistoryOf(node).Committed);
 
-    /// <summary>A node is about to learn that a snapshot was installed.</summary>
+    /// <summary>Called just before a node learns that a snapshot was installed.</summary>
     public void OnInstallReported(SimulatedNode node, LogPosition snapshot)
     {
         ObservedServer observed = observations.StateOf(node);
@@ -111,7 +113,7 @@ internal sealed class DiskRules(
         observed.Given.Install(snapshot, committed);
     }
 
-    /// <summary>A node is about to learn that a write is durable.</summary>
+    /// <summary>Called just before a node learns that a write is durable. Checks that the write really is durable.</summary>
     public void OnReported(SimulatedNode node, ulong write)
     {
         cluster.Findings.Checks++;

@@ -14,7 +14,9 @@ internal sealed class Elections(Findings findings)
     /// <summary>The leader of a term, or null if no leader was seen.</summary>
     public ServerId? LeaderOf(ulong term) => _leaders.TryGetValue(term, out ServerId leader) ? leader : null;
 
-    /// <summary>A vote was sent, or is written to the disk.</summary>
+    /// <summary>
+    /// Records a vote that was sent or written to the disk, and checks that the voter has no other vote in the term.
+    /// </summary>
     public void RecordVote(ServerId voter, Term term, ServerId candidate)
     {
         findings.Checks++;
@@ -25,7 +27,9 @@ internal sealed class Elections(Findings findings)
         }
     }
 
-    /// <summary>A server is the leader, or sends messages as the leader.</summary>
+    /// <summary>
+    /// Records that a server is the leader or sends messages as the leader, and checks that the term has no other leader.
+    /// </summary>
     public void RecordLeader(ServerId leader, Term term)
     {
         findings.Checks++;

@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Counts expiries: of queues, of isolation, and of the time to live. No result shows an expiry, so the class compares the state
-/// before and after each entry.
+/// Counts three kinds of expiry: of a queue, of the isolation of a message, and of the time to live of a message. No result shows
+/// an expiry, so the class compares the state before and after each entry.
 /// </summary>
 internal sealed class ExpirySituations(SituationCounts situations, QueueEngine machine)
 {

@@ -6,16 +6,19 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>A node reports disk damage or a disk failure only if the damage or failure really happened (I20, I22).</summary>
+/// <summary>
+/// Checks that a node reports disk damage or a disk failure only if the damage or failure really happened (I20, I22).
+/// </summary>
 internal sealed class FailureCauses(SimulatedNode node, SimulatedCluster cluster)
 {
     private long _failuresBefore;
 
-    /// <summary>A process is about to start.</summary>
+    /// <summary>Called before a process starts, so that earlier disk failures do not count for this process.</summary>
     public void OnStarting() => _failuresBefore = node.Disk.Failures;
 
     /// <summary>
-    /// A process may end because of its disk only if the disk has failed since the process started, cannot be read, or is full.
+    /// Checks that a disk error that ends a process has a cause: the disk has failed since the process started, is damaged, or is
+    /// full.
     /// </summary>
     public void Require(Exception failure)
     {

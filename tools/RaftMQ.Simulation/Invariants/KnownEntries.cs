@@ -18,7 +18,9 @@ internal sealed class KnownEntries(Findings findings)
         return found;
     }
 
-    /// <summary>A server has this entry after an entry of the given term.</summary>
+    /// <summary>
+    /// Records that a server has this entry after an entry of the given term. Checks the entry against its earlier copies.
+    /// </summary>
     public void Record(ServerId server, in LogEntry entry, ulong termBefore)
     {
         findings.Checks++;

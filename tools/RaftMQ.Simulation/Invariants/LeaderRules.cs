@@ -8,8 +8,8 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A term has one leader (I1), which has everything that was committed (I5). A leader without responses from a majority steps
-/// down (I19, thesis §6.2). A leader's log times follow its clock, because request keys expire by log time (I18).
+/// Checks leaders. A term has one leader (I1), which has everything that was committed (I5). A leader without responses from a
+/// majority steps down (I19, thesis §6.2). A leader's log times follow its clock, because request keys expire by log time (I18).
 /// </summary>
 internal sealed class LeaderRules(SimulatedCluster cluster, Observations observations)
 {
@@ -18,10 +18,12 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
     /// </summary>
     private const int FastestPacePerThousand = 2_400;
 
-    /// <summary>The maximum step of the wall clock, plus a pause or two.</summary>
+    /// <summary>
+    /// The tolerance for the first log time: the largest jump of a wall clock, plus the length of one or two process pauses.
+    /// </summary>
     private const long LargestStepMs = 4_000_000;
 
-    /// <summary>The maximum age of a clock report to which log time may jump.</summary>
+    /// <summary>The maximum age of a wall-clock reading that a leader may use for a jump of log time.</summary>
     private const int OldestReportMs = 10_000;
 
     /// <summary>When a leader last appended a command, in simulated microseconds.</summary>
@@ -128,8 +130,8 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
             return;
         }
 
-        // A jump is visible only in the next command. Since the jump, log time may have advanced at its highest speed, and the
-        // leader may have added a configuration to its log.
+        // Log time does not follow the clock, so it must have jumped. A jump becomes visible only in the next command. Since the
+        // jump, log time may have advanced at its highest speed, and the leader may have added a configuration to its log.
         long timeMs = entry.Time.Milliseconds;
         if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs - advanceMs)))
         {
@@ -147,7 +149,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         cluster.Situations.Count(Situation.LogTimeJumped);
     }
 
-    /// <summary>Log time may jump to a time that a majority of wall clocks has shown.</summary>
+    /// <summary>Whether the wall clocks of a majority have reached a time. Only then may log time jump to this time.</summary>
     private bool HasMajorityReached(Membership membership, long timeMs) =>
         Majorities.IsMajority(membership, server => observations.StateOf(server).LatestWallMs + OldestReportMs >= timeMs);
 
@@ -184,8 +186,8 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
     }
 
     /// <summary>
-    /// The creator of a cluster starts log time from its wall clock. The clock may have jumped since the last tick, or the
-    /// process may have been paused.
+    /// Checks that the first log time of a cluster is near the wall clock of the node that created the cluster. The tolerance is
+    /// large, because the clock may have jumped since the last tick, or the process may have been paused.
     /// </summary>
     private void RequireNow(SimulatedNode creator, in LogEntry bootstrap)
     {

@@ -15,19 +15,19 @@ internal sealed class Lease(Delivery delivery, ulong index)
     /// <summary>The name of the queue; null if the same entry deleted the queue.</summary>
     public QueueName? Queue { get; init; }
 
-    /// <summary>The session of the consumer; 0 for none.</summary>
+    /// <summary>The session of the consumer; 0 if there is no session.</summary>
     public ulong Session { get; init; }
 
-    /// <summary>The nonce of the consumer's process; null for none.</summary>
+    /// <summary>The nonce of the consumer's process; null if there is no such process.</summary>
     public ulong? Process { get; init; }
 
     /// <summary>The deadline in milliseconds of log time.</summary>
     public long UntilMs { get; set; } = long.MaxValue;
 
-    /// <summary>The index of the entry in which the lease expired; 0 for none.</summary>
+    /// <summary>The index of the entry in which the lease expired; 0 if the lease has not expired.</summary>
     public ulong ExpiredAt { get; set; }
 
-    /// <summary>The outcome of the settle that ended the lease, and the run that sent the settle.</summary>
+    /// <summary>The outcome of the settle request that ended the lease, and the id of the run that sent the request.</summary>
     public (SettleOutcome Outcome, uint Run)? End { get; set; }
 
     /// <summary>The next delivery of the same message.</summary>

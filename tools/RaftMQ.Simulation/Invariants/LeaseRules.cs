@@ -6,8 +6,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// A message has one holder at a time, and only the receipt of the last delivery settles the message (I15). Delivery counts go 1,
-/// 2, 3 (I16). These checks need no model of the engine.
+/// Checks that a message has one holder at a time, and that only the receipt of the last delivery settles the message (I15). Also
+/// checks that the delivery count of a message starts at 1 and rises by one (I16). These checks need no model of the engine.
 /// </summary>
 internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 {
@@ -27,7 +27,10 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
     /// <summary>The deliveries to a consumer, in order. Simulated clients never reuse a consumer id.</summary>
     public IReadOnlyList<Lease> OfConsumer(uint id) => _byConsumer.GetValueOrDefault(id) ?? [];
 
-    /// <summary>An entry was applied. Its receipts come from earlier entries, so settles are checked first.</summary>
+    /// <summary>
+    /// Checks an entry that was applied. Settle requests are checked before deliveries, because their receipts come from earlier
+    /// entries.
+    /// </summary>
     public void OnApplied(IReadOnlyList<IOperation> operations, EngineResults results)
     {
         (IOperation Operation, RequestResult Result)[] done =
@@ -83,7 +86,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         var receipt = new Receipt(delivery.Position, delivery.Message.DeliveryCount);
         (Lease? same, Lease? before) = (Find(delivery.Queue, receipt), Before(delivery));
 
-        // A retried receive returns its messages again, with the same delivery counts.
+        // A retried receive request returns its messages again, with the same delivery counts.
         bool isRepeated = Holder.IsReceive(delivery.Holder) && same?.Delivery.Holder == delivery.Holder;
         if (same is null ? before is null && receipt.DeliveryCount != 1 : !isRepeated)
         {

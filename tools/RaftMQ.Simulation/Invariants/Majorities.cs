@@ -45,8 +45,9 @@ internal static class Majorities
     }
 
     /// <summary>
-    /// To be disjoint, each majority first uses the servers that only its own set has. The majorities must intersect if the
-    /// common servers are too few to complete both.
+    /// Whether every majority of one set of servers intersects every majority of the other set. The method tries to build two
+    /// disjoint majorities. Each majority first uses the servers that are only in its own set. The attempt fails if there are too
+    /// few common servers to complete both majorities.
     /// </summary>
     private static bool AlwaysMeet(ServerId[] one, ServerId[] other)
     {

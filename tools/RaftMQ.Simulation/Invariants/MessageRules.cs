@@ -5,7 +5,9 @@ using RaftMQ.Simulation.Cluster;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>A node acknowledges only what is durable (I8, Figure 2: "updated on stable storage before responding").</summary>
+/// <summary>
+/// Checks that a node acknowledges only durable data (I8, Figure 2: "updated on stable storage before responding").
+/// </summary>
 internal sealed class MessageRules(SimulatedCluster cluster, Observations observations, LeaderRules leaders)
 {
     private readonly VoteRequests _voteRequests = new(cluster.Situations);
@@ -90,8 +92,9 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
     }
 
     /// <summary>
-    /// An acknowledgement must name a durable entry. An acknowledgement of an earlier term may be sent after a later leader has
-    /// replaced the entry. This is safe: the earlier leader has no majority without the voters of the later leader.
+    /// Checks that the entry that a follower acknowledges is durable. An acknowledgement of an earlier term is not checked,
+    /// because a later leader may have replaced the entry before the acknowledgement is sent. This is safe: the earlier leader
+    /// has no majority without the voters of the later leader.
     /// </summary>
     private void RequireHeld(SimulatedNode node, ObservedServer observed, ClusterHistory history, AppendEntriesResponse response)
     {

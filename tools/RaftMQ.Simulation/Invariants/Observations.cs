@@ -9,7 +9,9 @@ internal sealed class Observations(SimulatedCluster cluster)
     private readonly Dictionary<ServerId, ObservedServer> _servers = [];
     private readonly Dictionary<ClusterId, ClusterHistory> _histories = [];
 
-    /// <summary>The cluster that has committed something; before the first commit, the first cluster.</summary>
+    /// <summary>
+    /// The history of the cluster that has committed entries. Before the first commit, the history of the first cluster.
+    /// </summary>
     public ClusterHistory? Cluster { get; private set; }
 
     public ObservedServer StateOf(SimulatedNode node) => StateOf(node.Replica!.Identity.Server);
@@ -39,7 +41,9 @@ internal sealed class Observations(SimulatedCluster cluster)
         return history;
     }
 
-    /// <summary>A vote counts once it is durable (I2). A vote that is not durable was never sent.</summary>
+    /// <summary>
+    /// Records the durable vote of a server, if there is a vote (I2). A vote that is not durable yet cannot have been sent.
+    /// </summary>
     public void RecordVote(ObservedServer observed, ClusterId name)
     {
         if (observed.Durable.HardState is { VotedFor: { } candidate } state)
@@ -48,7 +52,7 @@ internal sealed class Observations(SimulatedCluster cluster)
         }
     }
 
-    /// <summary>A leader has committed something. No other cluster may have committed anything (I14).</summary>
+    /// <summary>Called when a leader has committed an entry. Checks that no other cluster has committed anything (I14).</summary>
     public void RequireOneCluster(ClusterHistory history)
     {
         cluster.Findings.Checks++;

@@ -17,7 +17,7 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
 
     public Term Term { get; } = term;
 
-    /// <summary>The leader handles a response to a message of this term.</summary>
+    /// <summary>Records that the leader has handled a response to a message of this term.</summary>
     public void RecordResponse(ServerId server, long atTick) => _heardAtTick[server] = atTick;
 
     /// <summary>The commit index <paramref name="ticks"/> ticks ago; zero in the first ticks of the term.</summary>
@@ -25,7 +25,8 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
         _committedAtTicks.Count >= ticks ? _committedAtTicks.ElementAt(_committedAtTicks.Count - ticks) : LogIndex.Zero;
 
     /// <summary>
-    /// Records a tick. The first log time may already include the time up to the next tick, so this tick raises its upper bound.
+    /// Records a tick. The first log time of the leader may already include the time up to the next tick. So the first tick after
+    /// this log time raises the upper bound of the clock reading that belongs to the log time.
     /// </summary>
     public void Tick(long ticks, long monotonicMs, LogIndex committed)
     {
@@ -55,15 +56,17 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
             membership, voter => voter == self || (_heardAtTick.TryGetValue(voter, out long at) && now - at <= withinTicks));
     }
 
-    /// <summary>Log time has jumped. Later log times are compared with the new time.</summary>
+    /// <summary>Records a jump of log time. Later log times are compared with the new time.</summary>
     public void Jump(long ticks, long stampMs, long earliestMs, long latestMs) =>
         (_firstStampAfterTick, _firstStamp) = (ticks, (stampMs, earliestMs, latestMs));
 
     /// <summary>
     /// Whether a log time matches the monotonic clock: log time advances at between half and twice the speed of the clock.
     /// </summary>
-    /// <param name="earliestMs">The clock at the second-to-last tick. The log time was not read earlier.</param>
-    /// <param name="latestMs">The clock at the last tick. The log time was not read later.</param>
+    /// <param name="earliestMs">
+    /// The lower bound of the time at which the log time was read: the clock at the second-to-last tick.
+    /// </param>
+    /// <param name="latestMs">The upper bound of the time at which the log time was read: the clock at the last tick.</param>
     public bool IsInTime(long stampMs, long earliestMs, long latestMs)
     {
         _firstStamp ??= (stampMs, earliestMs, latestMs);

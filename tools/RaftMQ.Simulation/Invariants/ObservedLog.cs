@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Invariants;
 /// <summary>The log that results from the records written to a disk.</summary>
 internal sealed class ObservedLog
 {
-    /// <summary>The term of an entry that does not exist.</summary>
+    /// <summary>The value that <see cref="TermAt"/> returns for an entry that does not exist.</summary>
     public const ulong NoEntry = ulong.MaxValue;
 
     private readonly List<ulong> _terms = [];
@@ -50,7 +50,7 @@ internal sealed class ObservedLog
     }
 
     /// <summary>
-    /// A snapshot replaces the log. Afterwards the log has exactly the committed entries up to the end of the snapshot.
+    /// Replaces the log with a snapshot. Afterwards the log has exactly the committed entries up to the end of the snapshot.
     /// </summary>
     public void Install(LogPosition snapshot, CommittedLog committed)
     {

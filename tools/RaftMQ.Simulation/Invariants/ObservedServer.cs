@@ -17,23 +17,24 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public ServerId Server { get; } = server;
 
-    /// <summary>Everything that was passed to the disk.</summary>
+    /// <summary>The log with all writes that were passed to the disk, whether they are durable or not.</summary>
     public ObservedLog Given { get; } = new();
 
-    /// <summary>Everything that is durable.</summary>
+    /// <summary>The log with only the durable writes.</summary>
     public ObservedLog Durable { get; } = new();
 
-    /// <summary>Everything that the node knows to be durable. The node must not acknowledge more.</summary>
+    /// <summary>The log with only the writes that the node knows to be durable. The node must not acknowledge more.</summary>
     public ObservedLog Reported { get; } = new();
 
-    /// <summary>Whether the damaged folder was set aside. Then this incarnation must not return.</summary>
+    /// <summary>Whether the damaged folder was set aside. If so, this incarnation must never start again.</summary>
     public bool IsSetAside { get; set; }
 
     /// <summary>Whether the previous incarnation of the node was a voter and lost its disk.</summary>
     public bool PreviousWasVoter { get; set; }
 
     /// <summary>
-    /// The highest commit index of the current process. The next three properties also restart with each process.
+    /// The highest commit index that was observed in the current process. This property and the next three properties are reset
+    /// when a process starts.
     /// </summary>
     public ulong CommitSeen { get; set; }
 
@@ -66,7 +67,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public Membership? MembershipInForce { get; set; }
 
-    /// <summary>Entries that leaders sent in this turn.</summary>
+    /// <summary>The AppendEntries requests with entries that the server received in this turn.</summary>
     public List<AppendEntries> Received { get; } = [];
 
     /// <summary>The last log index at the end of the previous turn.</summary>
@@ -88,7 +89,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
 
     public void Give(ulong write, in WalWrite records) => _underWay.Enqueue((write, records));
 
-    /// <summary>All writes up to <paramref name="write"/> are durable.</summary>
+    /// <summary>Records that all writes up to <paramref name="write"/> are durable.</summary>
     public void OnSynced(ulong write)
     {
         while (_underWay.TryPeek(out (ulong WriteId, WalWrite Records) first) && first.WriteId <= write)
@@ -98,7 +99,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
         }
     }
 
-    /// <summary>The node is about to learn that all writes up to <paramref name="write"/> are durable.</summary>
+    /// <summary>Called just before the node learns that all writes up to <paramref name="write"/> are durable.</summary>
     /// <returns>False if any of the writes is not durable.</returns>
     public bool OnReported(ulong write)
     {
@@ -114,12 +115,14 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     }
 
     /// <summary>
-    /// A new process starts with what recovery found. Recovery must find everything that was durable, followed by a prefix of the
-    /// records that were being written.
+    /// Resets the state for a new process, and checks the recovered log. Recovery must find everything that was durable, followed
+    /// by a prefix of the records that were being written.
     /// </summary>
-    /// <param name="recovered">What recovery found.</param>
+    /// <param name="recovered">The log that recovery found.</param>
     /// <param name="committed">The committed log.</param>
-    /// <param name="hasTermWithoutLog">Whether the term or vote of a write was found, but not all of its log entries.</param>
+    /// <param name="hasTermWithoutLog">
+    /// Whether recovery found the term or vote of a write, but not all log entries of the same write.
+    /// </param>
     /// <returns>False if recovery found anything else.</returns>
     public bool StartProcess(RecoveredLog recovered, CommittedLog committed, out bool hasTermWithoutLog)
     {

@@ -16,7 +16,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
     private long _parked;
     private long _moved;
 
-    /// <summary>Whether a request ran out of budget and left pending work.</summary>
+    /// <summary>Whether any queue has pending work, because a request used up its work budget.</summary>
     public static bool HasWorkLeft(QueueEngine queues) =>
         queues.State.VirtualHosts.States.Any(host => queues.State.Queues.NextWithWork(host) is not null);
 
@@ -27,7 +27,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
         _expiries.BeforeEntry(entry.TimeMs);
     }
 
-    /// <summary>An entry was applied, and not skipped.</summary>
+    /// <summary>Called after an entry was applied. Not called for a skipped entry.</summary>
     public void AfterEntry(IReadOnlyList<IOperation> operations, EngineResults results)
     {
         ulong term = committed.TermAt(machine.LastIndex);

@@ -6,13 +6,15 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>Recovery finds everything that was durable, and only data that was written (I3, I20).</summary>
+/// <summary>Checks that recovery finds everything that was durable, and only data that was written (I3, I20).</summary>
 internal sealed class RecoveryRules(SimulatedCluster cluster, Observations observations)
 {
-    /// <summary>The folder of an incarnation was set aside. This incarnation must not return.</summary>
+    /// <summary>Records that the folder of an incarnation was set aside. This incarnation must never start again.</summary>
     public void OnSetAside(ServerId server) => observations.StateOf(server).IsSetAside = true;
 
-    /// <summary>The files that were set aside are about to be deleted. The node must be a voter again (I20).</summary>
+    /// <summary>
+    /// Called before the files that were set aside are deleted. Checks that the node has become a voter again (I20).
+    /// </summary>
     public void OnAsideRemoval(SimulatedNode node)
     {
         cluster.Findings.Checks++;
@@ -24,7 +26,7 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         }
     }
 
-    /// <summary>A process has opened its folder (I3, I20).</summary>
+    /// <summary>Checks the data that a starting process has recovered from its folder (I3, I20).</summary>
     public void OnStarted(SimulatedNode node, ReplicaFolder folder)
     {
         ObservedServer observed = StartProcess(node, folder, out bool hasTermWithoutLog);
@@ -109,7 +111,9 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         return observed;
     }
 
-    /// <summary>A snapshot restores the committed state at its index, and this index was durable (I11).</summary>
+    /// <summary>
+    /// Checks that a restored snapshot has the committed state at its index, and that this index was durable (I11).
+    /// </summary>
     private void CompareRestored(ReplicaFolder folder, ObservedServer observed)
     {
         if (folder.Damage.Count > 0)
@@ -132,7 +136,9 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
         observations.HistoryOf(folder.Identity.Cluster).Reference.Compare(restored.Machine, last.Index.Value, observed.Server);
     }
 
-    /// <summary>The messages that the log no longer contains must be in body files, with their committed content.</summary>
+    /// <summary>
+    /// Checks that the body files hold the messages that are no longer in the log, with their committed content.
+    /// </summary>
     private void CompareBodies(ReplicaFolder folder, ServerId server)
     {
         EntryPart[] needed = [.. folder.Restored?.Live.In(new LogIndex(1), folder.Log.FirstIndex.Previous) ?? []];

@@ -20,7 +20,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private readonly List<CommittedEntry> _entries = [];
     private readonly List<IOperation> _operations = [];
 
-    /// <summary>The entries that were applied, in order. The settings of the first entry come first.</summary>
+    /// <summary>The entries that were applied, in order. The first element holds the settings from the bootstrap entry.</summary>
     public IReadOnlyList<CommittedEntry> Entries => _entries;
 
     /// <summary>The state after the last applied entry.</summary>
@@ -36,7 +36,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     /// <summary>Applies everything that is committed.</summary>
     public void CatchUp() => ApplyUpTo(committed.Last);
 
-    /// <summary>A replica has applied the log up to an index.</summary>
+    /// <summary>Checks that the state of a replica equals the reference state at the replica's applied index.</summary>
     public void Compare(QueueEngine machine, ulong applied, ServerId server)
     {
         findings.Checks++;
@@ -67,7 +67,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         }
     }
 
-    /// <summary>A snapshot of the state restores the same state, with any chunk size.</summary>
+    /// <summary>Checks that a snapshot of the state restores the same state. The chunk size varies from check to check.</summary>
     private void RequireTrueSnapshot(QueueEngine machine, ulong applied, ServerId server)
     {
         findings.Checks++;
@@ -87,7 +87,9 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         }
     }
 
-    /// <summary>Each message that entered a queue is still in the queue, or a counter records why the message left.</summary>
+    /// <summary>
+    /// Checks that each message that entered a queue is still there, or that a counter records why the message left.
+    /// </summary>
     private void RequireAllMessages(ulong index)
     {
         findings.Checks++;

@@ -83,7 +83,7 @@ internal sealed class ReferenceModel
     }
 
     /// <summary>
-    /// A replica applies only committed entries, in order (I12), and then has the same state as other replicas (I11).
+    /// Checks that a replica applies only committed entries, in order (I12), and then has the same state as other replicas (I11).
     /// </summary>
     private void RequireApplied(QueueReplica replica, ObservedServer observed, ClusterHistory history)
     {

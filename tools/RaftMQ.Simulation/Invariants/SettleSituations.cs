@@ -5,13 +5,13 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Invariants;
 
-/// <summary>Counts settles that arrive late, or that coincide with the end of a consumer or queue.</summary>
+/// <summary>Counts settle requests that arrive late, or that coincide with the end of a consumer or queue.</summary>
 internal sealed class SettleSituations(SituationCounts situations, QueueEngine machine, LeaseRules leases)
 {
     private readonly HashSet<ulong> _cancelled = [];
     private readonly HashSet<ulong> _sessionsWithUnsent = [];
 
-    /// <summary>A request was applied. The leases still have their state from before the request's entry.</summary>
+    /// <summary>Called after a request was applied. The leases still have their state from before the request's entry.</summary>
     public void OnApplied(IOperation operation, in RequestResult result, EngineResults results)
     {
         switch (operation)

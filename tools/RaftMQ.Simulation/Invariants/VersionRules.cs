@@ -5,12 +5,12 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// The cluster version rises only to a version that the programs of all members support. No node applies a version that its
-/// program does not support (I24, docs/decisions/0014).
+/// Checks that the cluster version rises only to a version that the programs of all members support. Also checks that no node
+/// applies a version that its program does not support (I24, docs/decisions/0014).
 /// </summary>
 internal static class VersionRules
 {
-    /// <summary>The program of a node must support the version of its cluster.</summary>
+    /// <summary>Checks that the program of a node supports the version of its cluster.</summary>
     public static void RequireSupported(SimulatedNode node, Findings findings)
     {
         findings.Checks++;
@@ -23,7 +23,9 @@ internal static class VersionRules
         }
     }
 
-    /// <summary>A leader may raise the version only if every member has had a program that supports the new version.</summary>
+    /// <summary>
+    /// Checks that a leader raises the version only if every member has at some time had a program that supports the new version.
+    /// </summary>
     public static void OnChange(
         SimulatedCluster cluster, SimulatedNode leader, Membership before, Membership next, Findings findings)
     {

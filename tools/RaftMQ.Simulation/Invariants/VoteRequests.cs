@@ -10,7 +10,7 @@ internal sealed class VoteRequests(SituationCounts situations)
 {
     private readonly Dictionary<(ServerId From, ServerId To), Received> _last = [];
 
-    /// <summary>A server is about to handle a request for its vote.</summary>
+    /// <summary>Called just before a server handles a request for its vote.</summary>
     public void OnReceived(QueueReplica server, RequestVote request)
     {
         (ServerId, ServerId) pair = (request.From, server.Identity.Server);
@@ -22,7 +22,7 @@ internal sealed class VoteRequests(SituationCounts situations)
         }
     }
 
-    /// <summary>A server refuses its vote.</summary>
+    /// <summary>Called when a server refuses its vote.</summary>
     public void OnRefused(ObservedServer server, RequestVoteResponse refusal)
     {
         if (refusal.PreVote)
@@ -31,8 +31,8 @@ internal sealed class VoteRequests(SituationCounts situations)
             return;
         }
 
-        // The server entered the term with this request. So the server follows no leader and has not voted, and only the log can
-        // be the reason for the refusal.
+        // If this request moved the server to the new term, the server follows no leader and has not voted. Then only the
+        // candidate's log can be the reason for the refusal.
         bool hasFollowed = _last.TryGetValue((refusal.To, server.Server), out Received asked)
             && asked.WasEarlier && asked.Term == refusal.Term;
         if (hasFollowed && asked.IsStale)

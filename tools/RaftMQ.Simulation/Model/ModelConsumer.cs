@@ -6,7 +6,7 @@ internal enum ModelEnd
     None,
     Closed,
 
-    /// <summary>The client disconnected without closing: each held message counts a failure.</summary>
+    /// <summary>The client disconnected without closing. The failure count of each held message is increased.</summary>
     Lost,
 }
 

@@ -135,7 +135,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
         return default;
     }
 
-    /// <summary>The holder of the messages that a receive returns.</summary>
+    /// <summary>The holder id for the messages that a receive request returns.</summary>
     public ulong HolderOf(Receive receive) =>
         receive.Consumer == 0 ? Holder.OfReceive(engine.Index, engine.Place) : Holder.Of(engine.Run, receive.Consumer);
 

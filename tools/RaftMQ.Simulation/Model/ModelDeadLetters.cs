@@ -29,7 +29,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false,
         ReadOnlyMemory<byte>? properties = null)
     {
-        // Park first, because a parked message blocks no other message. The message stays parked unless a branch below applies.
+        // Park the message first, because a parked message blocks no other message. The message stays parked unless a branch
+        // below applies.
         queue.Depart(message);
         queue.Park(message);
         if (queue.Settings.DeadLetters is not null && !isRetry && (queue.HeldBy(Holder.DeadLetter).Any() || queue.IsRetryingMany))

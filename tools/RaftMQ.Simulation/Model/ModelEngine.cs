@@ -52,7 +52,7 @@ internal sealed class ModelEngine
 
     public ModelResults Results { get; private set; } = new();
 
-    /// <summary>The run of the batch; 0 for none.</summary>
+    /// <summary>The id of the run that sent the current batch; 0 if the batch belongs to no run.</summary>
     public uint Run { get; private set; }
 
     public ulong Index => _entry.Index;
@@ -63,13 +63,15 @@ internal sealed class ModelEngine
     public int Place => _request.Place;
 
     /// <summary>
-    /// The work budget for the queues that this request has changed. One unit is one message delivered, returned or removed.
+    /// The work budget for serving the queues that the current request has changed. One unit is one message that is delivered,
+    /// returned or removed.
     /// </summary>
     public int Work { get; set; }
 
     /// <param name="results">
-    /// The results of the engine. The model counts neither work steps nor memory, so the model copies the engine's decisions that
-    /// depend on them: cuts, refusals and postponed dead letters. For keys see <see cref="ModelKeys"/>.
+    /// The engine's results for the same entry. The model counts neither work steps nor memory. So the model copies the engine's
+    /// decisions that depend on work or memory: where an entry is cut short, which requests are refused, and which dead letters
+    /// are postponed. For keys see <see cref="ModelKeys"/>.
     /// </param>
     public ModelResults Apply(in CommittedEntry entry, EngineResults results)
     {
@@ -112,7 +114,7 @@ internal sealed class ModelEngine
 
     public ulong SessionOf(uint id) => id == 0 ? 0 : Holder.Of(Run, id);
 
-    /// <summary>Marks the queue to be served after this request.</summary>
+    /// <summary>Marks a queue as changed, so that its pending work is executed after the current request.</summary>
     public void MarkChanged(ModelQueue queue) => _changed.Add(queue);
 
     /// <summary>The engine's refusal of this request for lack of a resource, or null.</summary>

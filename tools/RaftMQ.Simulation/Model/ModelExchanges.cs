@@ -244,7 +244,10 @@ internal sealed class ModelExchanges(ModelEngine engine)
         return new RequestResult { Changed = new(existing?.Id ?? 0, changes) };
     }
 
-    /// <summary>A binding of a topic exchange counts once for every 16 words, rounded up.</summary>
+    /// <summary>
+    /// The number of bindings that a binding counts as, for the limit. For a topic exchange this is one for every 16 words of the
+    /// routing key, rounded up. For other exchanges it is one.
+    /// </summary>
     public long WeightOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
         Find(virtualHost, exchange)!.Settings.Type == ExchangeType.Topic ? (routingKey.Bytes.Span.Count((byte)'.') / 16) + 1 : 1;
 

@@ -52,8 +52,8 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
     }
 
     /// <summary>
-    /// The result of a request that was executed before. Null for a receive whose messages are no longer held; such a receive is
-    /// executed again.
+    /// Returns the stored result of a request that was executed before. Returns null for a receive request whose messages are no
+    /// longer held; such a request is executed again.
     /// </summary>
     private RequestResult? Repeat(ModelKey known, IOperation operation)
     {

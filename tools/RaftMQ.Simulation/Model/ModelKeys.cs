@@ -14,7 +14,7 @@ internal sealed record ModelKey(string Name, uint VirtualHost, long StoredMs, lo
     /// <summary>For a request: the bytes of its operation.</summary>
     public string Operation { get; init; } = "";
 
-    /// <summary>For a receive: the holder of the messages.</summary>
+    /// <summary>For a receive request: the holder of the messages.</summary>
     public ulong Holder { get; init; }
 
     /// <summary>For a transaction: the ids of its messages, including messages that were not stored.</summary>
@@ -52,8 +52,8 @@ internal sealed class ModelKeys(ModelEngine engine, Resource resource)
     }
 
     /// <summary>
-    /// Removes the keys that the engine has certainly evicted. The engine evicts in insertion order, and at most a quarter of the
-    /// window late.
+    /// Removes the keys that the engine has certainly evicted. The engine evicts keys in insertion order, at most a quarter of
+    /// the window after they expire.
     /// </summary>
     public void DropForgotten(long nowMs)
     {

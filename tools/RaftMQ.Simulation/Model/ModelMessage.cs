@@ -36,13 +36,17 @@ internal sealed record ModelMessage
     /// <summary>Whether the body has ever been in several queues.</summary>
     public bool IsShared { get; init; }
 
-    /// <summary>0 if the message is ready.</summary>
+    /// <summary>
+    /// The id of the consumer, receive request or queue state that holds the message; 0 if the message is ready.
+    /// </summary>
     public ulong Holder { get; set; }
 
-    /// <summary>When the hold ends; 0 if the message is ready.</summary>
+    /// <summary>The log time at which the hold ends; 0 if the message is ready.</summary>
     public long UntilMs { get; set; }
 
-    /// <summary>Null if the message was published directly to its queue, by queue name.</summary>
+    /// <summary>
+    /// How the message was routed to its queue; null if the message was published directly to the queue, by queue name.
+    /// </summary>
     public ModelOrigin? Origin { get; init; }
 
     public static ModelMessage Of(in StoredMessage stored, Origin? origin) =>

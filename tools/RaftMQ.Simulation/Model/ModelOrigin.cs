@@ -15,10 +15,10 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
     /// <summary>The id of the full queue that this copy of a dead letter waits for, or 0.</summary>
     public uint OwedTo { get; init; }
 
-    /// <summary>The exchange before the latest death.</summary>
+    /// <summary>The exchange from which the message came before it was last dead-lettered.</summary>
     public Utf8Text LastExchange { get; init; }
 
-    /// <summary>How often consumers of quorum queues have rejected the message into a dead letter.</summary>
+    /// <summary>How often the message was dead-lettered because a consumer of a quorum queue rejected it.</summary>
     public int Rejections { get; init; }
 
     public int EarlierDeliveries { get; init; }

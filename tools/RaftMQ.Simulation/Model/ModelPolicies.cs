@@ -36,7 +36,10 @@ internal sealed class ModelPolicies(ModelEngine engine)
         .ThenBy(policy => Encoding.Latin1.GetString(policy.Name.Bytes.Span), StringComparer.Ordinal)
         .ThenBy(policy => policy.IsOperator);
 
-    /// <summary>The merge is a pure function with its own tests, so the model uses the production code.</summary>
+    /// <summary>
+    /// The effective settings of a queue: its declaration merged with its policies. The model uses the production code here,
+    /// because the merge is a pure function with its own tests.
+    /// </summary>
     public QueueSettings SettingsOf(ModelQueue queue) =>
         EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
 
@@ -71,7 +74,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
     private Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         All.Find(policy => policy.VirtualHost == virtualHost && policy.Name == name && policy.IsOperator == isOperator);
 
-    /// <summary>Replaces a policy. All queues that had the former policy or get the new policy are served.</summary>
+    /// <summary>Replaces a policy. Marks the queues that had the former policy or get the new policy as changed.</summary>
     private void Replace(Policy? former, Policy? next)
     {
         long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
@@ -93,7 +96,10 @@ internal sealed class ModelPolicies(ModelEngine engine)
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 
-    /// <summary>The model uses .NET regular expressions; the engine has its own implementation.</summary>
+    /// <summary>
+    /// Whether the pattern of a policy matches a name. For regular expressions the model uses .NET; the engine has its own
+    /// implementation.
+    /// </summary>
     private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
         ? ModelPatterns.MatchesName(policy.Pattern, new QueueName(name.Bytes))
         : Regex.IsMatch(

@@ -12,7 +12,7 @@ namespace RaftMQ.Simulation.Model;
 /// </summary>
 internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes, long BodyBytes);
 
-/// <summary>The part of the reference model that checks and stores published messages.</summary>
+/// <summary>The part of the engine model that checks and stores published messages.</summary>
 internal sealed class ModelPublishing(ModelEngine engine)
 {
     /// <summary>The message ids that queues remember for deduplication.</summary>

@@ -11,7 +11,8 @@ internal sealed partial class ModelQueue
     private int _lastServedTurn;
 
     /// <summary>
-    /// Until this time, a new declaration keeps an auto-delete queue alive if its consumers end with their node; 0 for none.
+    /// The end of the grace period that starts when an auto-delete queue is declared again; 0 if there is no grace period. During
+    /// this period, the queue is not deleted if its last consumer ends because the consumer's node is lost.
     /// </summary>
     public long KeptUntilMs { get; set; }
 
@@ -50,7 +51,8 @@ internal sealed partial class ModelQueue
         && !HeldBy(consumer.Id).Any(message => message.IsAlone);
 
     /// <summary>
-    /// Moves a consumer that has space again to the end of the round robin, unless the consumer was never skipped for being full.
+    /// Moves a consumer that was full and has space again to the end of the round robin. The consumer keeps its position if no
+    /// delivery skipped the consumer while it was full, except in a quorum queue.
     /// </summary>
     public void Rejoin(ModelConsumer? consumer, bool hadSpace, bool hadReady)
     {
@@ -61,7 +63,7 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>A cancelled or ended consumer exists as long as it holds messages.</summary>
+    /// <summary>Removes the cancelled and ended consumers that no longer hold messages.</summary>
     public void RemoveConsumersWithoutMessages()
     {
         if (Consumers.RemoveAll(consumer => !consumer.IsActive && !HeldBy(consumer.Id).Any()) > 0)
@@ -90,7 +92,8 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// The next free or idle consumer: the first in the round robin among the consumers with the highest priority.
+    /// The consumer for the next delivery: the first in the round robin among the free consumers with the highest priority. If
+    /// <paramref name="idle"/> is true, the consumer must also hold no messages.
     /// </summary>
     private ModelConsumer? Next(bool idle) => Consumers
         .Where(consumer => IsFree(consumer) && !(idle && HeldBy(consumer.Id).Any()))

@@ -21,7 +21,7 @@ internal sealed partial class ModelQueue
 
     private bool CountsAllReturns => Settings.CountedFailures == FailureCounting.AllReturns;
 
-    /// <summary>The result that a settle with this receipt would have.</summary>
+    /// <summary>The result that a settle request with this receipt would have.</summary>
     public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
     {
         ModelMessage? message = Find(receipt.Position);
@@ -156,7 +156,7 @@ internal sealed partial class ModelQueue
     private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic ? Subscribers > 0
         : Consumers.Count > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder)));
 
-    /// <summary>The earliest time at which something is due.</summary>
+    /// <summary>The earliest log time at which the queue has timed work, such as the end of a lease or an expiry.</summary>
     public long WakeMs => new[]
     {
         Messages.Where(message => message.Holder != 0).Select(message => message.UntilMs).DefaultIfEmpty(long.MaxValue).Min(),
@@ -230,7 +230,8 @@ internal sealed partial class ModelQueue
     private bool IsExpired(ModelMessage message) => engine.NowMs > ExpiryMs(message);
 
     /// <summary>
-    /// Removes the first messages that no consumer holds. Returns the count, and whether more messages are left.
+    /// Removes up to <c>MaxMessagesPerPurge</c> messages that no consumer holds. Returns the number of removed messages, and
+    /// whether more messages are left.
     /// </summary>
     public (int Count, bool IsMoreLeft) Purge(ulong below, bool includesParked)
     {
@@ -249,8 +250,9 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Scans the first parked messages from a position on, and makes a message ready if the queue would keep the message. Returns
-    /// the count, and the position of the next message or 0.
+    /// Makes parked messages ready again, unless the queue would drop them for lack of space. Scans up to
+    /// <c>MaxMessagesPerPurge</c> messages, starting at a position. Returns the number of redriven messages, and the position at
+    /// which to continue, or 0.
     /// </summary>
     public (int Count, ulong Next) Redrive(ulong from, ulong below)
     {
@@ -281,8 +283,8 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>
-    /// Scans the first ready messages from a position on, and sends dead letters back to their source queues. Returns the count
-    /// of sent messages, and the position of the next message or 0.
+    /// Sends ready dead letters back to their source queues. Scans up to <c>MaxMessagesPerPurge</c> messages, starting at a
+    /// position. Returns the number of sent messages, and the position at which to continue, or 0.
     /// </summary>
     public (int Count, ulong Next) RedriveToSource(ulong from, ulong below)
     {

@@ -96,7 +96,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
 
     /// <summary>
-    /// Counts a message that leaves the ready messages. In a quorum queue, the count decides which priority is next.
+    /// Counts a message of a quorum queue that stops being ready for the first time. The count decides which priority is
+    /// delivered next.
     /// </summary>
     public void Depart(ModelMessage message) =>
         _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, DeliveryCount: 0 } ? 1 : 0;
@@ -150,7 +151,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         || (Isolated.Any() && Next(idle: true) is not null) || IsAboutToDeliver
         || IsOverfull || NextDeadLetterMs == 0 || HasTooManyParked || CannotWait(Head);
 
-    /// <summary>In a classic queue, a time to live of 0 allows one delivery, and only on arrival.</summary>
+    /// <summary>
+    /// Whether a message is in a classic queue and has a time to live of 0. Such a message is delivered at most once, and only on
+    /// arrival.
+    /// </summary>
     private bool CannotWait(ModelMessage? message) =>
         Settings.Type == QueueType.Classic && message is not null && message.ExpiresMs == message.PublishedMs;
 
@@ -193,7 +197,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         DeleteIfAbandoned();
     }
 
-    /// <summary>Delivers messages to a receive. Returns the count.</summary>
+    /// <summary>Delivers messages to a receive request. Returns the number of delivered messages.</summary>
     public int Deliver(Receive receive, ulong holder)
     {
         long untilMs = receive.LeaseMs > 0 ? engine.NowMs + receive.LeaseMs
@@ -233,7 +237,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         !(messages.Count() > Settings.MaxMessages || messages.Sum(SizeOf) > Settings.MaxBytes);
 
     /// <summary>
-    /// Drops or dead-letters the oldest ready message of the lowest priority; in a classic or quorum queue, the head.
+    /// Drops or dead-letters one message of a queue that is over its limits. A native queue chooses the oldest ready message of
+    /// the lowest priority. A classic or quorum queue chooses the message at its head.
     /// </summary>
     private void GiveUpOldest()
     {
@@ -271,6 +276,6 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         return true;
     }
 
-    /// <summary>The ended consumer that returns a message next.</summary>
+    /// <summary>The next ended consumer whose messages must be returned to the queue, or null.</summary>
     private ModelConsumer? NextEnded => InOrder.FirstOrDefault(consumer => consumer.End != ModelEnd.None);
 }

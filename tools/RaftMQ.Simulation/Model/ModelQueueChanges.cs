@@ -15,7 +15,10 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     /// <summary>The summed counters of deleted queues.</summary>
     public QueueCounters Deleted { get; private set; }
 
-    /// <summary>The messages of deleted queues that had a shared body, ordered by queue id and position.</summary>
+    /// <summary>
+    /// The messages of deleted queues that still wait for cleanup, ordered by queue id and position. A deleted queue leaves its
+    /// messages here only if a message shared its body with another queue.
+    /// </summary>
     public List<(ModelQueue Queue, ModelMessage Message)> Remains { get; private set; } = [];
 
     public RequestResult Do(DeclareQueue declare)

@@ -13,7 +13,9 @@ internal sealed class ModelRuns(ModelEngine engine)
     /// <summary>The last run of each node.</summary>
     public List<RunInfo> All { get; } = [];
 
-    /// <summary>Counts a batch if it is the next batch of a live run.</summary>
+    /// <summary>
+    /// Advances a live run to this batch. Returns false if the run is not live, or the batch is not its next batch.
+    /// </summary>
     public bool TryAdvance(uint id, ulong batch)
     {
         int run = All.FindIndex(run => run.Id == id && !run.HasEnded && run.LastBatch + 1 == batch);
@@ -25,7 +27,9 @@ internal sealed class ModelRuns(ModelEngine engine)
         return run >= 0;
     }
 
-    /// <summary>After a cut, skips the sequence numbers of the batches that may be in flight.</summary>
+    /// <summary>
+    /// Called when a batch was applied only in part. Skips the sequence numbers of the run's later batches that may be in flight.
+    /// </summary>
     public void Cut(uint id)
     {
         int run = All.FindIndex(run => run.Id == id);

@@ -8,8 +8,9 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Ends the faults in a random quorum of voters, the core. Faults continue on the other nodes. The core must make progress (I19):
-/// elect a leader, respond to all requests, converge to one state, drain the queues, and not change the leader without a reason.
+/// Ends the faults on a random quorum of voters, which is called the core. Faults continue on the other nodes. The core must make
+/// progress (I19): elect a leader, respond to all requests, converge to one state, drain the queues, and not change the leader
+/// without a reason.
 /// </summary>
 internal sealed class LivenessPhase
 {
@@ -105,7 +106,8 @@ internal sealed class LivenessPhase
     }
 
     /// <summary>
-    /// The longest election timeout in the core, by the slowest possible clock; at least twice the shortest timeout.
+    /// The longest election timeout in the core, in simulated microseconds, assuming the slowest possible clock. The value is at
+    /// least twice the minimum election timeout.
     /// </summary>
     private long ElectionTimeoutUs =>
         Math.Max(2 * _plan.Replica.Raft.ElectionTimeoutTicks, _core.Max(node => node.Replica?.Core.ElectionTimeoutTicks ?? 0))
@@ -170,7 +172,8 @@ internal sealed class LivenessPhase
             membership => Majorities.IsMajority(membership, voter => nodes.Exists(node => node.Identity.Server == voter)));
 
     /// <summary>
-    /// Before the first commit every initial node is needed, because the creator of the cluster may not know its voters yet.
+    /// Whether a node may be part of the core: its disk is intact, and the node may be a voter. Before the first commit every
+    /// initial node qualifies, because the creator of the cluster may not know its voters yet.
     /// </summary>
     private bool MayVote(SimulatedNode node) => !node.IsBroken && !node.Disk.IsDamaged
         && (_inForce.Length == 0 ? node.Id <= _plan.InitialNodes : node.Folder.KeepsIdentity
@@ -270,7 +273,7 @@ internal sealed class LivenessPhase
         return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
     }
 
-    /// <summary>The leader of the core. A deposed leader that still believes it leads does not count.</summary>
+    /// <summary>The leader with the highest term among the healthy nodes, or null.</summary>
     private SimulatedNode? Leader => SimulatedCluster.LeaderOf([.. _core, .. _newcomers, .. _outsiders]);
 
     private bool HasLeader() =>
@@ -279,7 +282,9 @@ internal sealed class LivenessPhase
     private bool IsVoter(SimulatedNode newcomer) =>
         _cluster.Model.Cluster?.Committed.Configuration.Membership?.Counts(newcomer.Identity.Server) == true;
 
-    /// <summary>If all members have the newer program and no faults, the version of the cluster rises.</summary>
+    /// <summary>
+    /// Whether the cluster has reached the newer version. Always true if there is no upgrade, or if a member still has faults.
+    /// </summary>
     private bool IsRaised()
     {
         Membership? membership = _cluster.Model.Cluster?.Committed.Configuration.Membership;
@@ -290,7 +295,9 @@ internal sealed class LivenessPhase
 
     private IEnumerable<SimulatedNode> HealthyNodes => [.. _core, .. _newcomers, .. _outsiders];
 
-    /// <summary>A removed node must know of its removal. A member must not believe that it was removed.</summary>
+    /// <summary>
+    /// Whether every healthy removed node knows of its removal, and no healthy member believes that it was removed.
+    /// </summary>
     private bool KnowIfTheyAreMembers()
     {
         Membership? membership = _cluster.Model.Cluster?.Committed.Configuration.Membership;
@@ -337,8 +344,8 @@ internal sealed class LivenessPhase
     private long FurthestOfSnapshots => _cluster.Nodes.Sum(node => node.FurthestOfSnapshots);
 
     /// <summary>
-    /// A leader may have changed the membership just before this phase, so that faulty nodes are voters. Then progress is not
-    /// guaranteed.
+    /// Whether the healthy nodes are still a majority. A leader may have changed the membership just before this phase, so that
+    /// faulty nodes are voters. Then progress is not guaranteed.
     /// </summary>
     private bool IsStillAMajority()
     {

@@ -219,8 +219,8 @@ internal sealed class Plan
     }
 
     /// <summary>
-    /// If request keys expire soon, a late retry may correctly be executed twice. So a simulation with a short key window has no
-    /// faults that delay requests for longer than the window.
+    /// Turns off the faults that can delay a request for longer than a short key window. If a key has expired, a late retry is
+    /// correctly executed twice, and the checks would report this as an error.
     /// </summary>
     private void Settle()
     {

@@ -14,21 +14,21 @@ internal static class Purpose
     public const ulong Settings = 6;
     public const ulong Liveness = 7;
 
-    /// <summary>A base value: add the <see cref="FaultKind"/>.</summary>
+    /// <summary>The base id for faults. The sequence of a fault has this id plus its <see cref="FaultKind"/>.</summary>
     public const ulong Faults = 100;
 
-    /// <summary>A base value: add the node id.</summary>
+    /// <summary>The base id for the timing and other choices of a node. Add the node id.</summary>
     public const ulong Node = 200;
 
-    /// <summary>A base value: add the node id.</summary>
+    /// <summary>The base id for the random ids that a node draws. Add the node id.</summary>
     public const ulong Ids = 300;
 
-    /// <summary>A base value: add the node id.</summary>
+    /// <summary>The base id for the disks of a node. Add the node id.</summary>
     public const ulong Disks = 400;
 
-    /// <summary>A base value: add the node id.</summary>
+    /// <summary>The base id for the clocks of a node. Add the node id.</summary>
     public const ulong Clocks = 500;
 
-    /// <summary>A base value: add the client id.</summary>
+    /// <summary>The base id for the choices of a client. Add the client id.</summary>
     public const ulong Client = 1_000;
 }

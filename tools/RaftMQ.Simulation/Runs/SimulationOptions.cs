@@ -18,7 +18,7 @@ public sealed record SimulationOptions
     /// <summary>The kinds of faults that are turned off, to shrink a failing simulation.</summary>
     public IReadOnlySet<FaultKind> Without { get; init; } = new HashSet<FaultKind>();
 
-    /// <summary>Limits what the seed may choose.</summary>
+    /// <summary>The profile, which limits the kinds of faults that the seed may choose.</summary>
     public Profile Profile { get; init; } = Profile.Any;
 
     /// <summary>Receives each line of the trace; null if there is no trace.</summary>

@@ -17,11 +17,12 @@ public sealed record SimulationResult
     /// <summary>How many client operations were started.</summary>
     public required long Operations { get; init; }
 
-    /// <summary>How many messages were accounted for at the end.</summary>
+    /// <summary>The number of confirmed publishes that the checks of the history verified.</summary>
     public required long Messages { get; init; }
 
     /// <summary>
-    /// The number of topics with at least one publish that the linearizability search (Wing and Gong, Lowe) also checked.
+    /// The number of topics that the linearizability search (Wing and Gong, Lowe) checked. Topics without a publish are not
+    /// counted.
     /// </summary>
     public int CheckedByWgl { get; init; }
 

@@ -43,7 +43,9 @@ public static class SimulationRunner
     /// <summary>Runs a cluster until all clients have their responses, or until a check fails.</summary>
     internal static SimulatedCluster RunCluster(SimulationOptions options) => new SteppedSimulation(options).StepToEnd();
 
-    /// <summary>The waits of a simulation, in order. The code between two waits starts the next phase.</summary>
+    /// <summary>
+    /// Yields the conditions that a simulation waits for, in order. The code between two waits starts the next phase.
+    /// </summary>
     internal static IEnumerable<Wait> Phases(SimulatedCluster cluster, SimulationOptions options)
     {
         foreach (Wait wait in WithFaults(cluster, cluster.Plan, options.Events, options.Horizon ?? options.Events))
@@ -57,7 +59,9 @@ public static class SimulationRunner
         }
     }
 
-    /// <summary>Checks the history, unless the simulation has failed, and then every disk.</summary>
+    /// <summary>
+    /// Checks the history and then every disk. The check of the history is skipped if the simulation has already failed.
+    /// </summary>
     internal static HistoryResult? CheckAtEnd(SimulatedCluster cluster)
     {
         HistoryResult? result = cluster.Findings.First is null ? Check(cluster) : null;

@@ -112,10 +112,10 @@ public enum Situation
     /// <summary>Log time was far behind, and jumped to the wall-clock time of a majority.</summary>
     LogTimeJumped,
 
-    /// <summary>A lease ended after its client had sent a settle, and before the settle was applied.</summary>
+    /// <summary>A lease ended after its client had sent a settle request, and before the request was applied.</summary>
     LeaseEndedDuringSettle,
 
-    /// <summary>A settle named a receipt that was no longer valid.</summary>
+    /// <summary>A settle request had a receipt that was no longer valid.</summary>
     StaleReceiptRefused,
 
     /// <summary>A message was redelivered after the leader had changed.</summary>
@@ -161,11 +161,14 @@ public enum Situation
     LateAcceptDone,
 
     /// <summary>
-    /// One entry ended a lease and delivered the message to a consumer. The accept of the first holder was refused.
+    /// One entry ended a lease and delivered the message to a consumer. The first holder then tried to accept the message, and
+    /// was refused.
     /// </summary>
     LateAcceptAfterRedelivery,
 
-    /// <summary>A message was released. Another node sent an extend or accept with the same receipt, which was refused.</summary>
+    /// <summary>
+    /// A message was released. Another node then tried to extend or accept the message with the same receipt, and was refused.
+    /// </summary>
     ReleasedReceiptRefused,
 
     /// <summary>A batch was lost with an earlier leader, and the next batch reached the new leader first.</summary>
@@ -174,7 +177,7 @@ public enum Situation
     /// <summary>The run of a live process was ended. Later acknowledgements of its consumers changed nothing.</summary>
     SettleOfEndedRun,
 
-    /// <summary>A settle named a message of a deleted queue, while a new queue had the same name.</summary>
+    /// <summary>A settle request named a message of a deleted queue, while a new queue had the same name.</summary>
     ReceiptOfPredecessor,
 
     /// <summary>
@@ -182,15 +185,15 @@ public enum Situation
     /// </summary>
     SessionLostWithUnsent,
 
-    /// <summary>One settle had messages of a cancelled consumer and of another consumer of the same session.</summary>
+    /// <summary>One settle request had messages of a cancelled consumer and of another consumer of the same session.</summary>
     SettleOverTwoConsumers,
 
     /// <summary>A transaction with publishes was refused, because its lease had ended and the message was redelivered.</summary>
     LateTransactionRefused,
 
     /// <summary>
-    /// A client read a response that its node considered lost. The next lease of the message ended. Then the accept of the first
-    /// client was refused.
+    /// A client received a message, but its node considered the response lost and returned the message. The message was delivered
+    /// again, and this second lease ended. Then the first client tried to accept the message, and was refused.
     /// </summary>
     UnseenReceiptRefused,
 
@@ -228,7 +231,9 @@ public enum Situation
     /// <summary>A repeated key returned the first result, which its node knew from a snapshot.</summary>
     DedupHitAfterRestore,
 
-    /// <summary>A consumer lost a message while the delivery waited for its body. The delivery was dropped.</summary>
+    /// <summary>
+    /// A consumer stopped holding a message while the body of the message was being read from disk. The delivery was dropped.
+    /// </summary>
     BodyGoneDuringRead,
 
     /// <summary>The wall clock of one node of at least three jumped.</summary>

@@ -7,10 +7,10 @@ internal sealed class Wait(SimulatedCluster cluster, Func<bool> until, long atMo
 {
     private readonly long _endsAt = cluster.Now + atMostUs;
 
-    /// <summary>After the wait: whether the condition became true and no check failed.</summary>
+    /// <summary>Whether the condition became true and no check failed. Valid after the wait has ended.</summary>
     public bool IsMet { get; private set; }
 
-    /// <summary>Tests the condition. Call this before each event.</summary>
+    /// <summary>Whether the wait has ended. Call this method before each event.</summary>
     public bool IsOver()
     {
         bool isOpen = cluster.Findings.First is null && !until();
