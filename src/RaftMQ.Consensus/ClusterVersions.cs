@@ -2,8 +2,8 @@ namespace RaftMQ.Consensus;
 
 /// <summary>
 /// The range of cluster versions that a program supports (docs/decisions/0014). The cluster version is part of the configuration.
-/// The version rises only when every member supports the new version, and new formats are used only after that. A program refuses
-/// to work with an unsupported version.
+/// The version rises only when every member supports the new version, and new formats are used only after the rise. A program
+/// refuses to work in a cluster whose version it does not support.
 /// </summary>
 /// <param name="Oldest">The oldest supported version, 1 or more. New clusters start with this version.</param>
 /// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
@@ -15,7 +15,7 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
     /// <summary>Whether a version is supported.</summary>
     public bool Include(int version) => version >= Oldest && version <= Newest && version != 0;
 
-    /// <summary>The versions that both programs support.</summary>
+    /// <summary>Returns the versions that are in both this range and the other range.</summary>
     public ClusterVersions And(ClusterVersions other) => new(Math.Max(Oldest, other.Oldest), Math.Min(Newest, other.Newest));
 
     /// <summary>

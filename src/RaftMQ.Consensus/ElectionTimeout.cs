@@ -1,16 +1,16 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The adaptive election timeout (§5.6: broadcast time ≪ election timeout ≪ time between failures). The leader computes 2 ×
-/// (response time of a majority + heartbeat interval) and announces the result, so that all servers use the same timeout. The
-/// timeout affects only liveness (docs/decisions/0012).
+/// The adaptive election timeout (§5.6: broadcast time ≪ election timeout ≪ time between failures). The leader computes the
+/// timeout as 2 × (response time of a majority + heartbeat interval). The leader announces the result, so that all servers use
+/// the same timeout. The timeout affects only liveness, never safety (docs/decisions/0012).
 /// </summary>
 internal sealed class ElectionTimeout(RaftOptions options)
 {
     /// <summary>The minimum election timeout. Each server picks a random timeout from 1 to 2 times this value (§5.2).</summary>
     public int Ticks { get; private set; } = options.ElectionTimeoutTicks;
 
-    /// <summary>The timeout that a leader announces.</summary>
+    /// <summary>The timeout in milliseconds, as a leader announces it to its followers.</summary>
     public int Milliseconds => Math.Min(Ticks * options.TickMilliseconds, Messages.MessageRules.MaxElectionTimeoutMs);
 
     /// <summary>Adopts the timeout that the leader announced, even if it exceeds this server's own maximum.</summary>
@@ -24,12 +24,12 @@ internal sealed class ElectionTimeout(RaftOptions options)
     public int WaitTicks => ((Ticks + 1) / 2) - options.HeartbeatTicks;
 
     /// <summary>
-    /// Adapts the timeout on the leader. The timeout must cover one heartbeat interval plus the slowest response of a majority,
-    /// because a follower may have to wait that long.
+    /// Recalculates the timeout on the leader from the response time of a majority. The timeout must be longer than one heartbeat
+    /// interval plus this response time, because a follower may have to wait that long for the next message.
     /// </summary>
     public void Adapt(int waitTicks) => Ticks = Math.Clamp(
         2 * (waitTicks + options.HeartbeatTicks), options.ElectionTimeoutTicks, options.MaxElectionTimeoutTicks);
 
-    /// <summary>Doubles the timeout because too few servers responded in time.</summary>
+    /// <summary>Doubles the timeout, up to the maximum. Called when too few servers responded in time.</summary>
     public void Double() => Ticks = Math.Max(Ticks, Math.Min(2 * Ticks, options.MaxElectionTimeoutTicks));
 }

@@ -5,5 +5,5 @@ namespace RaftMQ.Consensus;
 /// are durable.
 /// </summary>
 /// <param name="CurrentTerm">The latest term this server has seen. It never decreases.</param>
-/// <param name="VotedFor">The server that received the vote in that term, or null.</param>
+/// <param name="VotedFor">The server for which this server voted in the current term, or null.</param>
 public readonly record struct HardState(Term CurrentTerm, ServerId? VotedFor);

@@ -12,8 +12,8 @@ public static class Invariant
     /// Throws an <see cref="InvariantViolatedException"/> if <paramref name="condition"/> is false.
     /// The exception ends the process.
     /// </summary>
-    /// <param name="condition">One condition; do not combine several.</param>
-    /// <param name="message">The condition as a sentence.</param>
+    /// <param name="condition">The condition that must be true. Use one call for each condition; do not combine several.</param>
+    /// <param name="message">The condition as a sentence, for the error message.</param>
     public static void Require([DoesNotReturnIf(false)] bool condition, string message)
     {
         if (!condition)

@@ -13,7 +13,8 @@ public enum EntryKind : byte
     Command = 3,
 
     /// <summary>
-    /// A configuration (<see cref="Consensus.Membership"/>), in force as soon as it is in the log (thesis §4.1).
+    /// A configuration (<see cref="Consensus.Membership"/>). The configuration takes effect as soon as it is in the log (thesis
+    /// §4.1).
     /// </summary>
     Membership = 4,
 }
@@ -35,8 +36,8 @@ public readonly record struct LogTime(long Milliseconds)
 public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind, LogTime Time, ReadOnlyMemory<byte> Payload)
 {
     /// <summary>
-    /// The largest payload: a message of 16 MiB plus space for its headers. All nodes have the same limit, so that every node can
-    /// store every entry.
+    /// The maximum size of a payload in bytes: a message of 16 MiB plus space for its headers. All nodes have the same limit, so
+    /// that every node can store every entry.
     /// </summary>
     public const int MaxPayloadBytes = (16 * 1024 * 1024) + (512 * 1024);
 

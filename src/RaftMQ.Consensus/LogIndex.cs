@@ -9,7 +9,7 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     /// <summary>The next index.</summary>
     public LogIndex Next => new(Value + 1);
 
-    /// <summary>The previous index. <see cref="Zero"/> has none.</summary>
+    /// <summary>The previous index. Must not be called on <see cref="Zero"/>.</summary>
     public LogIndex Previous
     {
         get

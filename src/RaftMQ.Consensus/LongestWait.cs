@@ -1,26 +1,28 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The longest recent wait: the maximum of the current time window and the previous window. So a wait expires after one to two
-/// windows. A wait expires earlier if all later waits were much shorter, because then the network has recovered
-/// (docs/decisions/0012).
+/// Tracks the longest recent wait for a response from a peer. The value is the maximum over the current time window and the
+/// previous window, so a long wait is forgotten after one to two windows. A long wait is forgotten earlier if all later waits
+/// were much shorter, because then the network has recovered (docs/decisions/0012).
 /// </summary>
 /// <param name="previousWindow">The initial value, in ticks.</param>
 internal sealed class LongestWait(int previousWindow)
 {
-    /// <summary>A wait counts as short if the longest wait is at least this many times as long.</summary>
+    /// <summary>A wait counts as short if it is at most the longest wait divided by this factor.</summary>
     private const int ShortWaitsInLongest = 4;
 
     private int _previousWindow = previousWindow;
     private int _currentWindow;
 
-    /// <summary>The current period with only short waits: its duration, and its longest wait.</summary>
+    /// <summary>
+    /// The period since the last wait that was not short: the length of the period, and the longest wait in the period.
+    /// </summary>
     private (int Ticks, int Longest) _recovery;
 
     /// <summary>The longest wait in both windows.</summary>
     public int Ticks => Math.Max(_previousWindow, _currentWindow);
 
-    /// <summary>Adds a wait that has ended.</summary>
+    /// <summary>Records the duration of a wait that has ended.</summary>
     public void Record(int ticks)
     {
         _currentWindow = Math.Max(_currentWindow, ticks);
@@ -29,6 +31,7 @@ internal sealed class LongestWait(int previousWindow)
 
     public void BeginWindow() => (_previousWindow, _currentWindow) = (_currentWindow, 0);
 
+    /// <summary>Forgets the long waits if all waits have been short for <paramref name="recoveryTicks"/> ticks.</summary>
     /// <param name="recoveryTicks">See <see cref="RaftOptions.RecoveryTicks"/>.</param>
     public void OnTick(int recoveryTicks)
     {

@@ -1,13 +1,15 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>The majorities in which a member counts.</summary>
+/// <summary>
+/// The voting right of a member: whether the member counts among the old voters, the new voters, both or neither.
+/// </summary>
 public enum Suffrage : byte
 {
-    /// <summary>Counts in every majority.</summary>
+    /// <summary>A normal voter, which counts in every majority.</summary>
     Voter,
 
     /// <summary>
-    /// Counts in no majority. A learner receives the log and becomes a voter after catching up (thesis §4.2.1).
+    /// A member that does not vote. A learner receives the log and becomes a voter after catching up (thesis §4.2.1).
     /// </summary>
     Learner,
 
@@ -22,12 +24,12 @@ public enum Suffrage : byte
 
 /// <summary>A member of a configuration.</summary>
 /// <param name="Incarnation">
-/// The incarnation whose votes and acknowledgements count. Only a learner has 0, and every learner has 0, because any incarnation
-/// of the learner's node may become the voter.
+/// The incarnation whose votes and acknowledgements count. The value is 0 for all learners and only for learners, because any
+/// incarnation of the learner's node may become the voter.
 /// </param>
 /// <param name="PeerAddress">The address for other nodes, as host:port, at most 255 bytes of UTF-8.</param>
 /// <param name="ClientAddress">The address for clients, as host:port, at most 255 bytes of UTF-8.</param>
-/// <param name="Suffrage">The majorities in which the member counts.</param>
+/// <param name="Suffrage">The voting right of the member.</param>
 /// <param name="Replaces">For a learner: the voter that the learner replaces, or 0.</param>
 public sealed record Member(
     NodeId Node, ulong Incarnation, string PeerAddress, string ClientAddress,

@@ -10,14 +10,17 @@ public sealed partial class Membership
     private const byte FormatOfFirstVersion = 2;
 
     /// <summary>
-    /// In this format and all later formats, the cluster version is in the two bytes after the format byte. So an old program can
-    /// always report which version is needed.
+    /// The format that includes the cluster version. In this format and all later formats, the version is in the two bytes after
+    /// the format byte. So an old program can always report which version is needed.
     /// </summary>
     private const byte FormatWithVersion = 3;
 
     private const int MaxAddressBytes = 255;
 
-    /// <summary>Rejects invalid bytes. Replacement characters could make an address longer than its limit.</summary>
+    /// <summary>
+    /// A UTF-8 encoding that throws on invalid bytes. The default encoding would insert replacement characters, which could make
+    /// an address longer than its limit.
+    /// </summary>
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Encodes the format byte, the cluster version (omitted if 1), the number of members, and each member.</summary>

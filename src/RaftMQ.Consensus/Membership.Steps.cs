@@ -1,29 +1,33 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>The steps from one configuration to the next (thesis §4.1 to §4.3).</summary>
+/// <summary>The allowed changes from one configuration to the next (thesis §4.1 to §4.3).</summary>
 public sealed partial class Membership
 {
-    /// <summary>Adds a learner. Its incarnation is ignored.</summary>
+    /// <summary>
+    /// Returns this configuration with an additional learner. The incarnation of <paramref name="learner"/> is ignored.
+    /// </summary>
     public Membership WithLearner(Member learner) =>
         new([.. _members, learner with { Suffrage = Suffrage.Learner, Incarnation = 0 }], Version);
 
-    /// <summary>Removes a learner.</summary>
+    /// <summary>Returns this configuration without a learner.</summary>
     public Membership WithoutLearner(NodeId node) =>
         new([.. _members.Where(member => member.Node != node || member.Suffrage != Suffrage.Learner)], Version);
 
-    /// <summary>Changes the addresses of a member.</summary>
+    /// <summary>Returns this configuration with new addresses for a member.</summary>
     public Membership WithAddresses(NodeId node, string peer, string client) =>
         new([.. _members.Select(member =>
             member.Node == node ? member with { PeerAddress = peer, ClientAddress = client } : member)], Version);
 
-    /// <summary>Changes the cluster's version.</summary>
+    /// <summary>Returns this configuration with another cluster version.</summary>
     public Membership WithVersion(int version) => new(_members, version);
 
     /// <summary>Returns the joint configuration of the current voters and the new ones (thesis §4.3).</summary>
     /// <param name="incoming">
-    /// The servers that become voters. Each server is a learner or replaces the previous incarnation of its node.
+    /// The servers that become voters. Each of these servers is either a learner or a new incarnation of a voter's node.
     /// </param>
-    /// <param name="outgoing">The voters that leave. Replaced incarnations need not be listed.</param>
+    /// <param name="outgoing">
+    /// The voters that leave. A voter that is replaced by a new incarnation of its node need not be listed.
+    /// </param>
     public Membership Joint(IReadOnlyCollection<ServerId> incoming, IReadOnlyCollection<NodeId> outgoing) =>
         new([.. JointMembers(incoming, outgoing)], Version);
 

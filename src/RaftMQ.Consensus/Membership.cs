@@ -1,19 +1,21 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// A configuration: the members of the cluster and which of them vote. A configuration is in force as soon as it is in the log
+/// A configuration: the members of the cluster and which of them vote. A configuration takes effect as soon as it is in the log
 /// (thesis §4.1).
-/// Only a joint configuration changes the voters (see <see cref="MayBeFollowedBy"/>). There, every decision needs a majority of
-/// the old voters and a majority of the new voters (thesis §4.3).
+/// Only a joint configuration changes the voters (see <see cref="MayBeFollowedBy"/>). In a joint configuration, every decision
+/// needs a majority of the old voters and a majority of the new voters (thesis §4.3).
 /// A node that lost its disk is a new server. Replacing its previous incarnation is an ordinary change of voters
 /// (docs/decisions/0002), so a joint configuration may contain a node twice.
 /// </summary>
 public sealed partial class Membership
 {
-    /// <summary>The largest number of voters. A joint configuration may have this many old and this many new voters.</summary>
+    /// <summary>
+    /// The maximum number of voters. In a joint configuration, the limit applies separately to the old and to the new voters.
+    /// </summary>
     public const int MaxVoters = 9;
 
-    /// <summary>The largest number of members: enough to replace all voters at the same time.</summary>
+    /// <summary>The maximum number of members: enough to replace all voters at the same time.</summary>
     public const int MaxMembers = 2 * MaxVoters;
 
     /// <summary>The cluster version of a configuration that states no version.</summary>
@@ -25,8 +27,10 @@ public sealed partial class Membership
     private readonly ServerId[] _oldVoters;
 
     /// <summary>Creates a configuration. The limits are <see cref="MaxMembers"/> and <see cref="MaxVoters"/>.</summary>
-    /// <param name="members">The members in any order. A node id may occur twice only in a joint
-    /// configuration: once incoming, and once outgoing with another incarnation.</param>
+    /// <param name="members">
+    /// The members in any order. A node id may occur twice only in a joint configuration: once incoming, and once outgoing with
+    /// another incarnation.
+    /// </param>
     /// <param name="version">The version of the cluster, 1 to 65,535.</param>
     public Membership(IReadOnlyList<Member> members, int version = FirstVersion)
     {
@@ -58,7 +62,9 @@ public sealed partial class Membership
     /// <summary>The voters before the joint configuration. All voters if this configuration is not joint.</summary>
     public IReadOnlyList<ServerId> OldVoters => _oldVoters;
 
-    /// <summary>The size of a majority. A joint configuration uses the larger of its two sets of voters.</summary>
+    /// <summary>
+    /// The number of voters that form a majority. For a joint configuration, the larger of the old and the new majority.
+    /// </summary>
     public int Majority => (Math.Max(_newVoters.Length, _oldVoters.Length) / 2) + 1;
 
     /// <summary>Whether the server's votes and acknowledgements count: true for an old or a new voter.</summary>

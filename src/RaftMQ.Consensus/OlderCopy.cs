@@ -4,18 +4,18 @@ namespace RaftMQ.Consensus;
 /// The evidence that a data folder was restored from an old copy (docs/decisions/0004): another server remembers more than the
 /// folder contains.
 /// </summary>
-/// <param name="ReportedBy">The server that remembers more.</param>
-/// <param name="ConfirmedTerm">The latest term that this server has confirmed to the reporting server.</param>
+/// <param name="ReportedBy">The node that remembers more than the folder contains.</param>
+/// <param name="ConfirmedTerm">The latest term that the reporting node knows to have been durable on this server.</param>
 /// <param name="ConfirmedIndex">
-/// The last entry that this server has confirmed to the reporting server in that term; zero if there is none.
+/// The last entry that this server acknowledged to the reporting node in <paramref name="ConfirmedTerm"/>; zero if there is none.
 /// </param>
 /// <param name="Term">The term in the folder.</param>
 /// <param name="LastIndex">The last entry in the folder.</param>
 public sealed record OlderCopy(NodeId ReportedBy, Term ConfirmedTerm, LogIndex ConfirmedIndex, Term Term, LogIndex LastIndex)
 {
     /// <summary>
-    /// Whether the evidence is that a newer process of this server exists, which must use another copy of the folder. If true,
-    /// the other properties describe this folder.
+    /// Whether the cluster has accepted a newer process of this server, which must be using another copy of the folder. If true,
+    /// no other server has reported anything, and all other properties contain this server's own values.
     /// </summary>
     public bool IsReplaced { get; init; }
 }

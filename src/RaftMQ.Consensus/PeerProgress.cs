@@ -1,6 +1,6 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>How a leader replicates its log to another server.</summary>
+/// <summary>The mode in which a leader replicates its log to another server.</summary>
 public enum PeerMode
 {
     /// <summary>The leader sends one message at a time, to find the last entry that both logs have in common.</summary>
@@ -14,7 +14,7 @@ public enum PeerMode
 }
 
 /// <summary>
-/// What a leader knows about a peer (Figure 2, "volatile state on leaders"), and which messages to the peer are in flight.
+/// The leader's replication state for one peer (Figure 2, "volatile state on leaders"), including the messages in flight.
 /// </summary>
 public sealed class PeerProgress
 {
@@ -27,7 +27,7 @@ public sealed class PeerProgress
     private LogIndex? _undurableEntry;
     private int _undurableEntryTicks;
 
-    /// <param name="next">The first entry to try.</param>
+    /// <param name="next">The index of the first entry to send.</param>
     /// <param name="wait">The assumed response time in ticks, used until the first measurement.</param>
     internal PeerProgress(ServerId server, LogIndex next, int wait)
     {
@@ -36,7 +36,8 @@ public sealed class PeerProgress
         NextIndex = next;
         _roundEnd = next.Previous;
 
-        // A client of the peer may be waiting for an entry of an earlier leader. This leader's first entry commits that entry.
+        // A client of the peer may be waiting for an entry of an earlier leader. That entry is committed together with this
+        // leader's first entry, so the peer must be told at once when the first entry is committed.
         AwaitedCommit = next;
     }
 
@@ -53,12 +54,12 @@ public sealed class PeerProgress
     public int SilentTicks { get; private set; }
 
     /// <summary>
-    /// The peer's longest recent response time, measured for heartbeats and for making entries durable. A vote takes about as
-    /// long.
+    /// The peer's longest recent response time. The leader measures how long the peer takes to respond to heartbeats and to
+    /// acknowledge entries as durable. A response to a vote request takes about the same time.
     /// </summary>
     internal LongestWait Waits { get; }
 
-    /// <summary>How long the leader has been waiting for the oldest outstanding response.</summary>
+    /// <summary>The number of ticks for which the leader has been waiting for the oldest outstanding response.</summary>
     public int WaitingTicks => Math.Max(
         _pendingRound is null ? 0 : _pendingRoundTicks, _undurableEntry is null ? 0 : _undurableEntryTicks);
 
@@ -88,12 +89,12 @@ public sealed class PeerProgress
     public SnapshotTransfer? Transfer { get; internal set; }
 
     /// <summary>
-    /// The snapshot that the peer has installed. Set only while the peer still needs the log between this snapshot and a newer
-    /// snapshot.
+    /// The snapshot that the peer has installed, while the peer is still catching up on the entries after that snapshot;
+    /// otherwise null. The leader keeps those entries even if it has a newer snapshot.
     /// </summary>
     internal LogPosition? CatchesUpFrom { get; set; }
 
-    /// <summary>For how many more ticks the leader keeps the log after <see cref="CatchesUpFrom"/>.</summary>
+    /// <summary>The remaining number of ticks for which the leader keeps the entries after <see cref="CatchesUpFrom"/>.</summary>
     internal int CatchUpTicks { get; set; }
 
     /// <summary>Ticks since <see cref="MatchIndex"/> last rose; 0 if the peer has all entries of the newest snapshot.</summary>
@@ -135,7 +136,10 @@ public sealed class PeerProgress
 
     internal bool HeartbeatDue { get; set; }
 
-    /// <summary>Whether a probe is in flight. Until the response arrives, the leader sends only heartbeats.</summary>
+    /// <summary>
+    /// Whether a probe (an AppendEntries in probe mode) is in flight. Until the response arrives, the leader sends only
+    /// heartbeats.
+    /// </summary>
     internal bool IsProbeInFlight { get; set; }
 
     /// <summary>Whether entries for the peer are being loaded from disk.</summary>
@@ -177,7 +181,9 @@ public sealed class PeerProgress
         _undurableEntryTicks++;
     }
 
-    /// <summary>Marks a heartbeat as due. The response will contain this round or a later round.</summary>
+    /// <summary>
+    /// Marks a heartbeat as due, and starts to measure the time until a response with this read round or a later round.
+    /// </summary>
     internal void OnHeartbeat(ulong round)
     {
         HeartbeatDue = true;
@@ -187,7 +193,8 @@ public sealed class PeerProgress
         }
     }
 
-    /// <param name="round">The round in the response.</param>
+    /// <summary>Records that the peer has responded, and measures its response time.</summary>
+    /// <param name="round">The read round in the response.</param>
     /// <param name="timeoutTicks">
     /// The election timeout. The recorded wait is capped at this value, because a longer wait probably means that the peer was
     /// down.
@@ -204,6 +211,7 @@ public sealed class PeerProgress
         }
     }
 
+    /// <summary>Records that the peer has acknowledged entries.</summary>
     /// <param name="match">The highest index that is durable on the peer.</param>
     /// <param name="last">The last index of the leader's log.</param>
     /// <param name="timeoutTicks">The election timeout.</param>
@@ -254,8 +262,8 @@ public sealed class PeerProgress
     }
 
     /// <summary>
-    /// Handles a rejection: the logs differ before <see cref="NextIndex"/>. The next probe starts at a lower index, but always
-    /// after <see cref="MatchIndex"/>.
+    /// Handles a rejection, which means that the logs differ before <see cref="NextIndex"/>. The next probe starts at a lower
+    /// index, but always after <see cref="MatchIndex"/>.
     /// </summary>
     internal void OnRejected(LogIndex candidate)
     {
@@ -264,16 +272,17 @@ public sealed class PeerProgress
         LogIndex highest = LogIndex.Max(MatchIndex.Next, before.Previous);
         NextIndex = LogIndex.Max(MatchIndex.Next, LogIndex.Min(candidate, highest));
 
-        // An unchanged index means that the rejection was stale. Only a new index is probed at once.
+        // If the index has not changed, the rejection was stale, so do not send another probe yet. A new index is probed at once.
         IsProbeInFlight = NextIndex == before;
     }
 
     /// <summary>
-    /// Messages may have been lost with the old connection, so the leader probes again. A snapshot transfer continues.
+    /// Called when the peer has reconnected. Messages may have been lost with the old connection, so the leader returns to probe
+    /// mode. A snapshot transfer continues.
     /// </summary>
     internal void OnLinkUp()
     {
-        // The response may be lost, and the time without a connection must not count as response time.
+        // Stop measuring the response time. The response may be lost, and the time without a connection must not count.
         _pendingRound = null;
         IsLoading = false;
         IsStopping = false;

@@ -9,11 +9,12 @@ namespace RaftMQ.Consensus;
 public static class Quorum
 {
     /// <summary>
-    /// The highest value that a majority has reached. For match indexes, the result is the index that the leader may commit, if
-    /// that entry is from the leader's term (§5.4.2). For read rounds, the result is the latest confirmed round (thesis §6.4).
+    /// Returns the highest value that a majority has reached. For match indexes, the result is the index that the leader may
+    /// commit, if that entry is from the leader's term (§5.4.2). For read rounds, the result is the latest confirmed round
+    /// (thesis §6.4).
     /// </summary>
     /// <param name="membership">The configuration in force.</param>
-    /// <param name="valueOf">The value that a voter has reached.</param>
+    /// <param name="valueOf">Returns the value that a voter has reached.</param>
     public static ulong ReachedByMajority(Membership membership, Func<ServerId, ulong> valueOf)
     {
         ulong reached = ReachedByMajority(membership.NewVoters, valueOf);
@@ -35,8 +36,8 @@ public static class Quorum
             ascending[i] = valueOf(voters[i]);
         }
 
-        // In ascending order, n/2 + 1 values are at or after position (n - 1) / 2. That is a
-        // majority for odd and even n.
+        // After sorting n values in ascending order, n/2 + 1 values are at or after position (n - 1) / 2. So a majority has
+        // reached the value at that position, for both odd and even n.
         ascending.Sort();
         return ascending[(ascending.Length - 1) / 2];
     }

@@ -1,6 +1,9 @@
 namespace RaftMQ.Consensus;
 
-/// <summary>Commitment (§5.3, §5.4.2). A leader commits by counting replicas only for entries of its own term.</summary>
+/// <summary>
+/// Advancing the commit index (§5.3, §5.4.2). A leader commits an entry by counting replicas only if the entry is of its own
+/// term.
+/// </summary>
 public sealed partial class RaftCore
 {
     private Func<ServerId, ulong>? _matchOf;
@@ -37,8 +40,9 @@ public sealed partial class RaftCore
             : PeerFor(server)?.MatchIndex.Value ?? 0;
         var index = new LogIndex(Quorum.ReachedByMajority(Membership!, _matchOf));
 
-        // Figure 8 (§5.4.2): an entry of an earlier term can be overwritten even if a majority has stored it. That entry is
-        // committed together with the first entry of this term, the no-op of BecomeLeader.
+        // Figure 8 (§5.4.2): an entry of an earlier term can be overwritten even if a majority has stored it. So an entry of an
+        // earlier term is committed only together with the first entry of this term, which is the no-op that BecomeLeader
+        // appends.
         if (index > CommitIndex && _log.TermAt(index) == CurrentTerm)
         {
             AdvanceCommit(index);
@@ -63,8 +67,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// An entry counts against the limit of uncommitted entries until it is also durable on the leader's own disk. Otherwise the
-    /// followers could commit an unbounded number of entries while the leader's disk hangs.
+    /// Stops counting entries against the limit of uncommitted entries once they are both committed and durable on the leader's
+    /// own disk. If being committed were enough, the followers could commit an unbounded number of entries while the leader's
+    /// disk hangs.
     /// </summary>
     private void ReleaseUncommitted()
     {

@@ -3,8 +3,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// Leader election: §5.2, the election restriction of §5.4.1, pre-votes (thesis §9.6), and no votes
-/// against a leader that is still alive (thesis §4.2.3).
+/// Leader election (§5.2), with the election restriction (§5.4.1) and pre-votes (thesis §9.6). A server refuses to vote while it
+/// believes that its leader is alive (thesis §4.2.3).
 /// </summary>
 public sealed partial class RaftCore
 {
@@ -26,20 +26,20 @@ public sealed partial class RaftCore
     private bool _isPreVote;
 
     /// <summary>
-    /// Whether this server has refused a pre-vote to a candidate that cannot win without it. If so, this server does not delay
-    /// its own campaign for that candidate. A message from a leader resets the flag.
+    /// Whether this server has refused a pre-vote to a candidate that cannot win without this server's vote. If so, this server
+    /// skips its campaign delay, because waiting for that candidate is pointless. A message from a leader resets the flag.
     /// </summary>
     private bool _hasStoppedCandidate;
 
     /// <summary>
-    /// The shortest election timeout in force, in ticks. A leader measures it. A follower uses the
-    /// value that its leader announced.
+    /// The current minimum election timeout in ticks. A leader derives the value from measured response times. A follower uses
+    /// the value that its leader announced.
     /// </summary>
     public int ElectionTimeoutTicks => _timeout.Ticks;
 
     /// <summary>
-    /// For status output: the ticks until this server campaigns, whether the connection to the leader broke, and the number of
-    /// votes or pre-votes that this server has as a candidate.
+    /// The state of the election, for status output: the ticks until this server campaigns, whether the connection to the leader
+    /// broke, whether the campaign is a pre-vote, and the number of votes or pre-votes that this server has as a candidate.
     /// </summary>
     public (int TicksLeft, bool SuspectsLeader, bool IsPreVote, int Votes) Election => (
         Math.Min(_electionTimeoutTicks - _electionElapsedTicks, _campaignInTicks < 0 ? int.MaxValue : _campaignInTicks + 1),
@@ -67,8 +67,9 @@ public sealed partial class RaftCore
         bool ownVoteIsPending = Role == Role.Candidate && !_isPreVote && _durableTerm != CurrentTerm;
         if (!MayCampaign || ownVoteIsPending || IsInstallingSnapshot)
         {
-            // Wait until the own vote is durable: otherwise, on a disk slower than the election timeout, every campaign would
-            // time out first. Also wait while a snapshot replaces the log: a vote request needs the last entry, which is unknown.
+            // Do not campaign again before this server's own vote is durable. Otherwise, on a disk slower than the election
+            // timeout, every campaign would time out before it could win. Also do not campaign while a snapshot replaces the log:
+            // a vote request must name the last entry, which is unknown during the replacement.
             return;
         }
 
@@ -106,10 +107,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// How long this server waits before it campaigns after its leader failed. Without the delay, servers that detect the failure
-    /// at the same moment would split the vote (§5.2). The servers campaign in the order of their node ids, starting after the
-    /// failed leader, about one election apart. The order is only an optimisation: if the first server loses because its log is
-    /// behind, the next server campaigns.
+    /// The number of ticks that this server waits before it campaigns after its leader failed. Without the delay, servers that
+    /// detect the failure at the same moment would split the vote (§5.2). The servers campaign in the order of their node ids,
+    /// starting with the id after that of the failed leader. Each server waits about one election longer than the previous
+    /// server. The order is only an optimisation: if the first server loses because its log is behind, the next server campaigns.
     /// </summary>
     private int CampaignDelayTicks
     {
@@ -191,9 +192,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A server votes without checking that its own configuration makes it a voter (thesis §4.1), because its log may lack that
-    /// entry. The request is addressed to this exact incarnation, which proves that the candidate's log has the entry. No
-    /// candidate asks a wiped server for a vote before the entry exists.
+    /// Handles a request for a vote or a pre-vote. This server does not check that it is a voter in its own configuration (thesis
+    /// §4.1), because its log may lack the entry that made it a voter. The request is addressed to this exact incarnation, which
+    /// proves that the candidate's log has that entry. So a server with a wiped disk is never asked for a vote before an entry
+    /// has made it a voter.
     /// </summary>
     private void OnRequestVote(RequestVote request)
     {
@@ -237,8 +239,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// With three voters and no leader, the refused candidate cannot win, so this server skips its campaign delay. In a larger
-    /// cluster the candidate may still win, and several servers that campaign at once would split the vote.
+    /// Called when this server has refused a pre-vote. With three voters and no leader, the refused candidate cannot win, so this
+    /// server skips its campaign delay. In a larger cluster the delay is kept: the candidate may still win, and several servers
+    /// that campaign at once would split the vote.
     /// </summary>
     private void OnPreVoteRefused()
     {
@@ -303,7 +306,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Accepts the sender as leader. The request is of a type that only leaders send, in this term or later.</summary>
+    /// <summary>
+    /// Accepts the sender as the leader. The request must be of a type that only leaders send, and of the current term or a later
+    /// term.
+    /// </summary>
     private void Follow(Message request)
     {
         Invariant.Require(request.Term > CurrentTerm || Role != Role.Leader, "a term has one leader (§5.2)");

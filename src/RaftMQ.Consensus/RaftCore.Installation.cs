@@ -9,7 +9,10 @@ namespace RaftMQ.Consensus;
 /// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>Caps the exponential backoff after a refused piece at about 30 election timeouts.</summary>
+    /// <summary>
+    /// The maximum count of consecutive refused pieces. The pause doubles with each refusal, so this limit caps the pause at
+    /// about 30 election timeouts.
+    /// </summary>
     private const int MaxRefusedPieces = 6;
 
     private readonly List<SnapshotPiece> _snapshotPieces = [];
@@ -32,8 +35,8 @@ public sealed partial class RaftCore
     {
         if (request.Term < CurrentTerm)
         {
-            // The reply carries the newer term, so that a deposed leader steps down. The round and the sequence number are 0,
-            // because the sender may restart and count from 1 again (see OnAppendEntries).
+            // The reply carries the newer term, so that a deposed leader steps down. The reply does not echo the read round and
+            // the sequence number, because the sender may restart and count both from 1 again (see OnAppendEntries).
             Reply(ResponseTo(request with { ReadRound = 0, Number = 0 }, nextOffset: 0, isInstalled: false, isBusy: false));
             return;
         }
@@ -112,9 +115,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Call this when the disk has refused a piece (damaged data or a full disk) and has deleted the earlier pieces. The transfer
-    /// restarts after an election timeout. The pause doubles with each consecutive refusal, so that a nearly full disk is not
-    /// filled again and again.
+    /// Call this when a piece could not be stored (damaged data or a full disk) and the earlier pieces have been deleted. The
+    /// transfer restarts after a pause of one election timeout. The pause doubles with each consecutive failure, so that a nearly
+    /// full disk is not filled again and again.
     /// </summary>
     public void OnSnapshotPieceFailed(SnapshotPiece piece)
     {
@@ -129,8 +132,9 @@ public sealed partial class RaftCore
     /// <summary>Call this when the last piece is durable and the snapshot has replaced the log and the state.</summary>
     /// <param name="last">The last entry that the snapshot covers.</param>
     /// <param name="time">The time of the snapshot's last entry.</param>
-    /// <param name="configurations">The first entry of the cluster and the configuration in force
-    /// at <paramref name="last"/>, in this order.</param>
+    /// <param name="configurations">
+    /// The first entry of the cluster and the configuration in force at <paramref name="last"/>, in this order.
+    /// </param>
     public void OnSnapshotInstalled(LogPosition last, LogTime time, IReadOnlyList<LogEntry> configurations)
     {
         Invariant.Require(

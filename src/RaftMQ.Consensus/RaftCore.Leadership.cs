@@ -19,9 +19,9 @@ public sealed partial class RaftCore
     private int _heartbeatsInWindow;
 
     /// <summary>
-    /// While leading: the count and the payload bytes of the leader's own entries that are not yet both committed and durable on
-    /// this server. Only commands are refused at the limit. No-ops and configurations are always accepted, because the leader
-    /// needs them.
+    /// While leading: the number and the payload bytes of the entries that this leader has appended and that are not yet both
+    /// committed and durable on this server. When either value reaches its limit, commands are refused. No-ops and configurations
+    /// are always accepted, because the leader needs them.
     /// </summary>
     public (int Entries, long Bytes) Uncommitted => (_uncommitted.Count, _uncommittedBytes);
 
@@ -29,7 +29,8 @@ public sealed partial class RaftCore
     public NodeMap<PeerProgress> Peers => _peers;
 
     /// <summary>
-    /// While leading: whether a majority, including this server, is reachable and has disk space for publishes.
+    /// While leading: whether a majority of the voters is reachable and has disk space for publishes. This server counts like any
+    /// other voter.
     /// </summary>
     public bool MajorityAcceptsPublishes =>
         Role == Role.Leader
@@ -45,8 +46,8 @@ public sealed partial class RaftCore
     public bool AcceptsPublishes { get; set; } = true;
 
     /// <summary>
-    /// Whether this server's disk has space for any new entries. If not, this server still acknowledges and commits the entries
-    /// that it has. The leader keeps the remaining entries.
+    /// Whether this server's disk has space for any new entries. If not, this server stores no new entries, but still
+    /// acknowledges and commits the entries that it already has. The leader keeps the entries that this server could not store.
     /// </summary>
     public bool HasSpaceForEntries { get; set; } = true;
 
@@ -57,8 +58,8 @@ public sealed partial class RaftCore
     public bool IsStopping { get; set; }
 
     /// <summary>
-    /// Appends a command if this server leads. Time never decreases along the log: an earlier
-    /// <paramref name="time"/> is replaced by the time of the last entry.
+    /// Appends a command if this server is the leader. If <paramref name="time"/> is earlier than the time of the last entry, the
+    /// time of the last entry is used instead, so that time never decreases along the log.
     /// </summary>
     public ProposeResult Propose(LogTime time, ReadOnlyMemory<byte> command)
     {
@@ -81,8 +82,8 @@ public sealed partial class RaftCore
     public bool IsTransferring => _transferTarget is not null;
 
     /// <summary>
-    /// Transfers leadership to another voter (thesis §3.10). The leader refuses proposals until the
-    /// other voter leads or an election timeout has passed.
+    /// Transfers leadership to another voter (thesis §3.10). The leader refuses proposals until the other voter leads or an
+    /// election timeout has passed.
     /// </summary>
     /// <param name="target">
     /// The next leader, or null for the voter with the most complete log. A voter that needs a snapshot is never chosen.
@@ -122,7 +123,9 @@ public sealed partial class RaftCore
     private PeerProgress? MostCompleteOf(Func<PeerProgress, bool> mayLead) =>
         _peers.Where(mayLead).MaxBy(peer => peer.MatchIndex);
 
-    /// <summary>The no-op lets the leader commit the entries of earlier terms (§5.4.2).</summary>
+    /// <summary>
+    /// Makes this candidate the leader, and appends a no-op, which lets the leader commit the entries of earlier terms (§5.4.2).
+    /// </summary>
     private void BecomeLeader()
     {
         Invariant.Require(Role == Role.Candidate && !_isPreVote, "a leader was a candidate (Figure 4)");
@@ -172,9 +175,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A leader steps down if no majority has responded for an election timeout (thesis §6.2). The leader's own messages may
-    /// still arrive, for example when the network fails in only one direction. So the leader tells the most up-to-date follower
-    /// to campaign at once. Otherwise the followers would wait for one or two more timeouts.
+    /// Makes the leader step down if no majority has responded for an election timeout (thesis §6.2). The followers may still
+    /// receive the leader's messages, for example when the network fails in only one direction. So the leader tells the most
+    /// up-to-date follower to campaign at once. Otherwise the followers would wait for one or two more timeouts.
     /// </summary>
     private void CheckQuorum()
     {
@@ -212,9 +215,8 @@ public sealed partial class RaftCore
             }
         }
 
-        // ReachedByMajority returns the highest value that a majority reaches. A short wait must be
-        // a high value, so waits are subtracted from int.MaxValue. Unreachable servers have the
-        // value 0.
+        // Find the response time of the fastest majority. ReachedByMajority returns the highest value that a majority reaches, so
+        // a short wait needs a high score: int.MaxValue minus the wait. Unreachable servers have the score 0.
         _scoreOf ??= server =>
             server == _options.Self ? int.MaxValue
             : PeerFor(server) is { } peer && IsActive(peer) ? (ulong)(int.MaxValue - WaitOf(peer)) : 0;
@@ -226,8 +228,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The peer's response time. An unfinished wait is capped, so it can keep the timeout from shrinking but cannot increase the
-    /// timeout. Otherwise a leader without a majority would extend its own leadership.
+    /// Returns the peer's response time in ticks. The wait for a response that is still outstanding counts too, but is capped:
+    /// that wait can keep the election timeout from shrinking, but cannot increase the timeout. Otherwise a leader without a
+    /// majority would extend its own leadership.
     /// </summary>
     private int WaitOf(PeerProgress peer) => Math.Max(peer.Waits.Ticks, Math.Min(peer.WaitingTicks, _timeout.WaitTicks));
 
@@ -278,8 +281,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Without this refusal, two servers that are both shutting down would pass leadership back and
-    /// forth until one of them has stopped.
+    /// Called when a peer refuses a leadership transfer because it is shutting down. The leader cancels the transfer and does not
+    /// choose that peer again. Without refusals, two servers that are both shutting down would pass leadership back and forth
+    /// until one of them has stopped.
     /// </summary>
     private void OnTransferRefusal(TransferRefusal refusal)
     {

@@ -7,7 +7,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// For how many election timeouts a leader keeps replicating to a removed server, so that the server learns of its removal.
+    /// The number of election timeouts for which a leader keeps replicating to a removed server, so that the server learns of its
+    /// removal.
     /// </summary>
     private const int RemovedPeerTimeouts = 10;
 
@@ -25,13 +26,16 @@ public sealed partial class RaftCore
     public bool IsMembershipCommitted => _memberships.Count > 0 && _memberships[^1].Index <= CommitIndex;
 
     /// <summary>
-    /// Whether the configuration in force is committed and durable on this server. Otherwise a
-    /// leader could start one change after another while its own disk hangs.
+    /// Whether the configuration in force is committed and durable on this server. The next change must wait for both. Otherwise
+    /// a leader could start one change after another while its own disk hangs.
     /// </summary>
     private bool IsMembershipSettled =>
         _memberships.Count > 0 && _memberships[^1].Index <= LogIndex.Min(CommitIndex, _durableIndex);
 
-    /// <summary>The latest committed configuration and all later configurations. Any of them may end up in force.</summary>
+    /// <summary>
+    /// The latest committed configuration and all later configurations. Later configurations may still be truncated, so any
+    /// configuration in this list may become the final one.
+    /// </summary>
     public IEnumerable<Membership> MembershipsThatMayBeInForce =>
         _memberships.Skip(_memberships.FindLastIndex(configuration => configuration.Index <= CommitIndex))
             .Select(configuration => configuration.Membership);
@@ -73,10 +77,10 @@ public sealed partial class RaftCore
     public bool HasCaughtUp(PeerProgress peer) => IsActive(peer) && peer.LongestRoundTicks < LongestRoundOf(peer);
 
     /// <summary>
-    /// While leading: the peer has caught up when a catch-up round takes fewer ticks than this limit. The thesis (§4.2.1) uses
-    /// one election timeout. This limit adds the peer's measured response time, up to another election timeout. Otherwise a
-    /// distant server would never qualify, because the election timeout adapts only to the fastest majority
-    /// (docs/decisions/0012).
+    /// While leading: returns the time limit for a catch-up round, in ticks. The peer has caught up when a round is shorter than
+    /// the limit. The thesis (§4.2.1) uses one election timeout. This method adds the peer's measured response time, up to
+    /// another election timeout. Otherwise a distant server would never count as caught up, because the election timeout adapts
+    /// only to the fastest majority (docs/decisions/0012).
     /// </summary>
     public int LongestRoundOf(PeerProgress peer) => _timeout.Ticks + Math.Min(peer.Waits.Ticks, _timeout.Ticks);
 
@@ -110,9 +114,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Initialises an empty log with the first entry of a cluster. The entry has index 1 and term
-    /// 1. The server that created the cluster leads term 1 without an election, and every other
-    /// server counts as having voted for it. Elections start with term 2.
+    /// Initialises an empty log with the first entry of a cluster, which has index 1 and term 1. The server that created the
+    /// cluster leads term 1 without an election, and every other server records a vote for the creator. Elections start with term
+    /// 2.
     /// </summary>
     public void Initialise(LogEntry firstEntry)
     {
@@ -122,8 +126,9 @@ public sealed partial class RaftCore
             "the first entry of a cluster is entry 1 of term 1");
         ServerId creator = BootstrapEntry.Decode(firstEntry.Payload).Creator;
 
-        // A torn write may have stored a term but not this entry. That term is the term of this entry, or a later term from the
-        // same step. No message that depends on the term was sent. Keep a later term, because terms never decrease (§5.1).
+        // The log is empty, but a term may already be stored: a crash may have interrupted an earlier write after the term and
+        // before this entry. The stored term is then the term of this entry, or a later term from the same write. No message that
+        // depends on the stored term was sent. Keep a later term, because terms never decrease (§5.1).
         if (CurrentTerm <= firstEntry.Term)
         {
             CurrentTerm = firstEntry.Term;
@@ -191,8 +196,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Appends the final configuration after a joint one (thesis §4.3). A leader that is no longer
-    /// a voter transfers its leadership (thesis §4.2.2).
+    /// Completes a membership change once the configuration in force is committed and durable. After a joint configuration,
+    /// appends the final configuration (thesis §4.3). A leader that is no longer a voter transfers its leadership (thesis
+    /// §4.2.2).
     /// </summary>
     private void FinishChange()
     {
@@ -212,8 +218,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Stops replicating to a removed server once the server knows of its removal, or after a timeout. Until then, replication is
-    /// how the server learns of the removal.
+    /// Stops replicating to a removed server once the server knows of its removal, or after a timeout. The leader keeps
+    /// replicating until then because the server learns of its removal from the log.
     /// </summary>
     private void TickRemovedPeers()
     {
@@ -222,7 +228,8 @@ public sealed partial class RaftCore
         {
             if (peer.RemovedAt is { } removedAt)
             {
-                // AwaitedCommit may name the entry after the last one, which may never exist.
+                // AwaitedCommit may be one past the end of the log, and that entry may never be appended. So cap it at the last
+                // index.
                 LogIndex neededCommit = LogIndex.Max(removedAt, LogIndex.Min(peer.AwaitedCommit, _log.Last.Index));
                 bool knowsOfRemoval = peer.MatchIndex >= removedAt && peer.SentCommit >= neededCommit;
                 bool needsSnapshot = peer.Transfer is not null;
@@ -237,7 +244,10 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Entries up to the log's base are committed, so truncation never removes their configurations.</summary>
+    /// <summary>
+    /// Removes the configurations of truncated entries. The configurations of compacted entries are never affected, because those
+    /// entries are committed.
+    /// </summary>
     private void RevertMemberships(LogIndex truncatedFrom) =>
         _memberships.RemoveAll(configuration => configuration.Index >= truncatedFrom);
 
@@ -253,8 +263,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Starts tracking the progress of every other member. Tracks the connected incarnation, or the incarnation in the
-    /// configuration if the node has never connected. Removed members that are still connected are tracked for a while.
+    /// Starts tracking the progress of every other member. For each node, the connected incarnation is tracked. If the node has
+    /// never connected, the incarnation in the configuration is tracked. Removed members that are still connected are tracked for
+    /// a while.
     /// </summary>
     private void UpdatePeers()
     {

@@ -5,17 +5,18 @@ namespace RaftMQ.Consensus;
 /// <summary>
 /// Detection of a data folder that was restored from an old copy (docs/decisions/0004). A restored folder has lost votes and
 /// entries that this incarnation had confirmed.
-/// Every server remembers the highest term in which each peer confirmed something durable. A leader also remembers which entries
-/// each peer acknowledged. When a peer connects, the server sends these values to the peer. If the peer's folder contains less,
-/// the peer stops voting and acknowledging.
-/// An old copy stays undetected while all servers that remember more are down.
+/// Every server remembers the highest term that it knows to be durable on each peer. A leader also remembers which entries each
+/// peer acknowledged. When a peer connects, the server sends these values to the peer. If the peer's folder has a lower term or
+/// fewer entries, the peer stops voting and acknowledging.
+/// An old copy is not detected as long as all servers that remember the lost data are down.
 /// </summary>
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// What each server has confirmed as durable. Up to two incarnations of a node are kept: the last incarnation that sent a
-    /// message, and the incarnation that was in the configuration at that time. The second is needed because its folder may be
-    /// restored from an old copy while the replacement is still catching up.
+    /// The claim of each server: the highest term and match index that the server has confirmed as durable. Claims are kept for
+    /// up to two incarnations of a node: the last incarnation that sent a message, and the incarnation that was in the
+    /// configuration at that time. The second claim is needed because the old incarnation may return with an old copy of its
+    /// folder while the new incarnation is still catching up.
     /// </summary>
     private readonly Dictionary<ServerId, (Term Term, LogIndex Match)> _claims = [];
 
@@ -89,8 +90,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Remembers the term and the match index that a message confirms. Only message types that are sent after the sender's term
-    /// is durable count. Read requests and pre-votes confirm nothing.
+    /// Remembers the term and the match index that a message proves to be durable on its sender. Only some message types prove
+    /// this, because they are sent only after the sender's term is durable. Read requests and pre-votes prove nothing.
     /// </summary>
     private void RecordClaim(Message message)
     {
@@ -126,8 +127,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Tells a connected server that it is not in the latest committed configuration. The notice at the start of the connection
-    /// may not have been enough: a server ignores a reported configuration that is older than the latest in its own log.
+    /// Tells a connected server that it is not in the latest committed configuration. The server may have ignored the notice at
+    /// the start of the connection, because a server ignores a reported configuration that is older than the latest configuration
+    /// in its own log.
     /// </summary>
     public void SendRemovalNotice(ServerId server)
     {
@@ -153,8 +155,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// The position of the latest committed configuration if the node is not in it; otherwise zero. Later configurations do not
-    /// matter, because a leader still replicates to their members.
+    /// Returns the position of the latest committed configuration if the node is not a member of that configuration; otherwise
+    /// zero. Uncommitted configurations are not checked, because a leader still replicates to their members.
     /// </summary>
     private LogPosition RemovalOf(NodeId node)
     {

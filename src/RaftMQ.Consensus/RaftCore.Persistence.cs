@@ -11,6 +11,7 @@ public sealed partial class RaftCore
     private LogIndex _durableIndex;
     private LogIndex _lastSentToDisk;
 
+    /// <summary>A write that was sent to the disk and is not yet durable.</summary>
     /// <param name="Term">The current term when the write was created.</param>
     /// <param name="Last">The end of the log when the write was created.</param>
     /// <param name="DurableUpTo">

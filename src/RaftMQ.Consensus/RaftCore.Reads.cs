@@ -25,8 +25,8 @@ public sealed partial class RaftCore
     private readonly record struct PendingRead(ReadId Read, ServerId From, ulong Round, LogIndex Index);
 
     /// <summary>
-    /// The number of reads that wait for a confirmation of leadership: on this server, and forwarded to the leader. Each count is
-    /// at most <see cref="RaftOptions.MaxPendingReads"/>.
+    /// The number of reads that wait for a confirmation of leadership on this server, and the number of reads that were forwarded
+    /// to the leader. Each number is at most <see cref="RaftOptions.MaxPendingReads"/>.
     /// </summary>
     public (int Here, int AtTheLeader) PendingReads => (_confirming.Count + _parked.Count, _forwardedReads.Count);
 
@@ -34,7 +34,8 @@ public sealed partial class RaftCore
     public ulong Round => _readRound;
 
     /// <summary>
-    /// While leading: the newest round that a majority has acknowledged. No later leader was elected before that round began.
+    /// While leading: the newest round of heartbeats that a majority has acknowledged. This proves that no newer leader had been
+    /// elected when that round began.
     /// </summary>
     public ulong ConfirmedRound => Quorum.ReachedByMajority(
         Membership!, _roundOf ??= server =>
@@ -45,7 +46,7 @@ public sealed partial class RaftCore
     /// Requests a read index (thesis §6.4). A follower asks the leader. The result appears in <see cref="RaftOutput.ReadsReady"/>
     /// or <see cref="RaftOutput.ReadsLost"/>.
     /// </summary>
-    /// <param name="read">Must be higher than every earlier read id.</param>
+    /// <param name="read">The id of the read, which must be higher than every earlier read id.</param>
     /// <returns>False if nothing was requested, because no leader is known or too many reads are waiting.</returns>
     public bool RequestRead(ReadId read)
     {
@@ -183,7 +184,8 @@ public sealed partial class RaftCore
 
     private void OnReadIndexResponse(ReadIndexResponse response)
     {
-        // A read id higher than that of the latest request was sent by this server's previous process.
+        // If the read id is higher than that of the latest request, the response is for a request that this server sent before it
+        // restarted.
         bool isAwaited = response.Term == CurrentTerm && Leader == response.From
             && response.Read.Value <= _latestForwardedRead.Value;
         while (isAwaited && _forwardedReads.TryPeek(out ReadId read) && read.Value <= response.Read.Value)

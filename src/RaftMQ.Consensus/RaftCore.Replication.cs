@@ -2,10 +2,14 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>Log replication (§5.3). Followers check, append and truncate their log only here. Leaders send entries.</summary>
+/// <summary>
+/// Log replication (§5.3): how a leader sends entries, and how a follower checks, appends and truncates its log.
+/// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>A follower with a full disk repeats its rejection only every 100 heartbeats.</summary>
+    /// <summary>
+    /// The minimum number of heartbeats between two rejections with a conflict hint from a follower whose disk is full.
+    /// </summary>
     private const int RejectionIntervalHeartbeats = 100;
 
     private readonly NodeMap<PeerProgress> _peers = new();
@@ -27,14 +31,16 @@ public sealed partial class RaftCore
         Follow(request);
         if (IsInstallingSnapshot)
         {
-            // A snapshot is about to replace the log (§7). This reply only confirms the heartbeat.
+            // A snapshot is about to replace the log (§7), so reject the entries. The reply only tells the leader that this
+            // follower is alive and still follows it.
             RejectEntries(request, request.ReadRound);
             return;
         }
 
         LeaderCommit = LogIndex.Max(LeaderCommit ?? LogIndex.Zero, request.LeaderCommit);
 
-        // Entries before the log's base are committed, so the leader has the same ones (§5.4.3).
+        // Entries before the log's base are compacted and cannot be compared. They are committed, so the leader has the same
+        // entries (§5.4.3).
         bool isBeforeBase = request.Previous.Index < _log.Base.Index;
         if (!isBeforeBase && !_log.Holds(request.Previous))
         {
@@ -49,15 +55,18 @@ public sealed partial class RaftCore
         Acknowledge(request, lastNew);
     }
 
-    /// <summary>Reports that the entry before the new ones is missing or has another term.</summary>
+    /// <summary>
+    /// Rejects a request because this log lacks the request's previous entry, or has another term at that index.
+    /// </summary>
     private void RejectPrevious(AppendEntries request)
     {
         bool mayCommitMore = request.LeaderCommit > CommitIndex && _log.Last.Index > CommitIndex;
         if (!HasSpaceForEntries && _rejectionPauseTicks > 0 && (!mayCommitMore || CommitIndex == _rejectedAtCommit))
         {
-            // The disk is full and could not store the entries that the leader resends after a conflict. So this reply has no
-            // conflict hint, and the leader waits. One exception: if the leader's commit index is ahead, some entries in this log
-            // may be committed too. Then this follower sends the hint once, so that the leader checks those entries.
+            // After a conflict hint, the leader would resend entries that the full disk cannot store. So this reply has no hint,
+            // and the leader waits. There is one exception: if the leader's commit index is higher than this server's, some
+            // entries in this log may be committed too. Then this follower sends the hint once, so that the leader checks those
+            // entries.
             RejectEntries(request, request.ReadRound);
             return;
         }
@@ -69,7 +78,9 @@ public sealed partial class RaftCore
     }
 
     /// <param name="readRound">The read round that the response confirms; 0 for none.</param>
-    /// <param name="conflict">Where the logs differ. Zero means that the leader must not retry with other entries.</param>
+    /// <param name="conflict">
+    /// The position at which the logs differ. Zero means that the leader must not retry with other entries.
+    /// </param>
     private void RejectEntries(AppendEntries request, ulong readRound, LogPosition conflict = default) =>
         Reply(new AppendEntriesResponse(
             _options.Self, request.From, CurrentTerm, Success: false, LogIndex.Zero, conflict, readRound, AcceptsPublishes));
@@ -309,8 +320,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Call this with the entries that were loaded from disk for a <see cref="LoadRequest"/>. No entries means that the log has
-    /// been compacted and the follower needs a snapshot (§7).
+    /// Call this with the entries that were loaded from disk for a <see cref="LoadRequest"/>. An empty list means that the
+    /// entries have been compacted and the follower needs a snapshot (§7).
     /// </summary>
     public void OnEntriesLoaded(LoadRequest request, ReadOnlyMemory<LogEntry> entries)
     {

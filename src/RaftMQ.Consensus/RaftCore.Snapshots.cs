@@ -9,8 +9,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// Limits how long the log after a snapshot is kept for a follower that catches up, as a
-    /// multiple of <see cref="RaftOptions.SnapshotPatienceTicks"/>.
+    /// The maximum time for which the leader keeps the entries after a snapshot for a follower that is catching up. The unit is
+    /// <see cref="RaftOptions.SnapshotPatienceTicks"/>.
     /// </summary>
     private const int MaxCatchUpPatiences = 15;
 
@@ -21,7 +21,7 @@ public sealed partial class RaftCore
     /// While leading: collects the snapshots that the caller must keep, together with the log after them. A snapshot is in use
     /// while it is being sent, and while a follower that installed it is still catching up.
     /// </summary>
-    /// <param name="into">Receives each snapshot once.</param>
+    /// <param name="into">The list to which the snapshots are added, without duplicates.</param>
     /// <param name="isShortOfSpace">
     /// Whether the disk is too full to keep the log for followers that are catching up. Those followers may then need another
     /// snapshot.
@@ -44,8 +44,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// While leading: whether a follower still needs the log before the newest snapshot. If so, the caller delays the next
-    /// snapshot, which would remove that part of the log. A follower without progress for
+    /// While leading: whether a follower still needs entries that the newest snapshot covers. If so, the caller delays the next
+    /// snapshot, because that snapshot would cause the entries to be deleted. A follower that has made no progress for
     /// <see cref="RaftOptions.SnapshotPatienceTicks"/> is ignored.
     /// </summary>
     public bool FollowerNeedsOlderLog
@@ -66,8 +66,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Call this when a snapshot up to this entry is durable, and after a start for the newest snapshot on disk. A snapshot older
-    /// than the newest known snapshot is ignored.
+    /// Call this when a snapshot up to this entry is durable. Also call this at startup, for the newest snapshot on disk. A
+    /// snapshot older than the newest known snapshot is ignored.
     /// </summary>
     public void OnSnapshotSaved(LogPosition last)
     {
@@ -94,8 +94,10 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Call this with the bytes that <see cref="RaftOutput.SnapshotLoads"/> requested.</summary>
-    /// <param name="data">The bytes from the requested offset on, at most as many as requested.
-    /// Empty only at the end of the snapshot.</param>
+    /// <param name="data">
+    /// The bytes from the requested offset on, at most as many as requested.
+    /// Empty only at the end of the snapshot.
+    /// </param>
     /// <param name="isLast">Whether the snapshot ends here.</param>
     public void OnSnapshotLoaded(SnapshotLoad request, ReadOnlyMemory<byte> data, bool isLast)
     {
@@ -119,13 +121,17 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Returns null for an outdated request: the transfer has restarted or continued at another offset.</summary>
+    /// <summary>
+    /// Returns the peer that waits for this piece of a snapshot. Returns null if the request is outdated, because the transfer
+    /// has restarted or has continued at another offset.
+    /// </summary>
     private PeerProgress? PeerWaitingFor(SnapshotLoad request) =>
         Role == Role.Leader && PeerFor(request.For) is { } peer && peer.Transfer?.Loading == request ? peer : null;
 
     private void SendSnapshot(PeerProgress peer)
     {
-        // An unreachable server gets only heartbeats. A transfer would needlessly keep the snapshot on disk.
+        // Start a transfer only to a server that responds; other servers get only heartbeats. A transfer to an unreachable server
+        // would needlessly keep the snapshot on disk.
         bool isThere = peer.HasResponded && IsActive(peer);
         if (peer.Transfer is null && peer.PauseTicks == 0 && isThere)
         {
@@ -168,7 +174,8 @@ public sealed partial class RaftCore
             return;
         }
 
-        // Sequence numbers restart when a removed server is added again. So a number that was not sent yet is stale too.
+        // A response is stale if its sequence number is lower than the last acknowledged number. A number that this leader has
+        // not sent yet is stale too, because the numbers restart when a removed server is added again.
         bool isLate = response.Number < peer.AcknowledgedNumber || response.Number > peer.SentNumber;
         peer.AcknowledgedNumber = isLate ? peer.AcknowledgedNumber : response.Number;
         if (response.IsInstalled)
@@ -185,9 +192,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Keeps the entries that were appended during a transfer. If a newer snapshot removed them, the follower would need another
-    /// snapshot, again and again. The entries are kept for as long as the transfer took (within limits), and only while the
-    /// follower responds.
+    /// Keeps the entries that were appended during a snapshot transfer, so that the follower can catch up from the log. If a
+    /// newer snapshot removed these entries, the follower would need another snapshot, again and again. The entries are kept for
+    /// as long as the transfer took (with a lower and an upper limit), and only while the follower responds.
     /// </summary>
     private void KeepLogAfterTransfer(PeerProgress peer)
     {

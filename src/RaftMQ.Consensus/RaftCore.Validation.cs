@@ -4,13 +4,13 @@ namespace RaftMQ.Consensus;
 
 /// <summary>
 /// Validates a message against the state of this server; <see cref="MessageRules"/> has the stateless checks. A message that
-/// fails either check is dropped, because it would break an invariant. A message from a peer must never end this process.
+/// fails either check is dropped, because it would break an invariant. A message from a peer must never crash this process.
 /// </summary>
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The largest increase of this server's term that one message can cause. Without the limit, one wrong message could exhaust
-    /// all terms and make elections impossible forever.
+    /// The maximum increase of this server's term that one message can cause. Without the limit, one invalid message could
+    /// exhaust all terms and make elections impossible forever.
     /// </summary>
     public const ulong MaxTermStep = 1 << 20;
 
@@ -38,9 +38,9 @@ public sealed partial class RaftCore
     private Term HighestNextTerm => new(CurrentTerm.Value + MaxTermStep);
 
     /// <summary>
-    /// Raises the term by <see cref="MaxTermStep"/> after a message whose term is too far ahead. This server must be able to
-    /// reach that term, because the other servers may have accepted it while this server was down. A higher term is always safe
-    /// (§5.1).
+    /// Raises the term by <see cref="MaxTermStep"/> if a message was dropped because its term is too far ahead. So this server
+    /// reaches the higher term in several steps. This is necessary because the other servers may have accepted the higher term
+    /// while this server was down. Raising the term is always safe (§5.1).
     /// </summary>
     private void ApproachTerm(Message dropped)
     {
@@ -50,15 +50,17 @@ public sealed partial class RaftCore
         }
     }
 
-    /// <summary>Election Safety (§5.2): a term has at most one leader.</summary>
+    /// <summary>
+    /// Returns an error if this server knows another leader in the message's term (Election Safety, §5.2); otherwise null.
+    /// </summary>
     private string? ValidateLeader(Message message) =>
         message.Term == CurrentTerm && Leader is { } leader && leader != message.From
         ? $"it comes from a leader of term {message.Term}, but the leader of that term is node {leader.Node}"
         : null;
 
     /// <summary>
-    /// Leader Completeness (§5.4.3): a leader has every committed entry, so the leader's entries must match this server's
-    /// committed entries. Also, time must not decrease along the log.
+    /// Returns an error if the entries contradict this server's committed entries, or if time decreases along the log; otherwise
+    /// null. A real leader has every committed entry (Leader Completeness, §5.4.3).
     /// </summary>
     private string? ValidateEntries(AppendEntries append)
     {
@@ -73,8 +75,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Checks that the first new entry is not older than the entry before it. The time of that previous entry is read from the
-    /// log, because the message may state a different time.
+    /// Checks that the time of the first new entry is not earlier than the time of the preceding entry. The time of the preceding
+    /// entry is read from this server's log, because the message may state a different time.
     /// </summary>
     private string? ValidateTime(LogPosition previous, ReadOnlySpan<LogEntry> entries)
     {

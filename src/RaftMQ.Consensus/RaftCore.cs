@@ -15,10 +15,10 @@ public enum Role
     Leader,
 }
 
-/// <summary>Whether a proposal was accepted. If it was refused, nothing was appended.</summary>
+/// <summary>Whether a proposal was accepted, or why it was refused. A refused proposal appends nothing.</summary>
 public enum ProposeOutcome
 {
-    /// <summary>Appended to the leader's log at the given position.</summary>
+    /// <summary>The proposal was appended to the leader's log at <see cref="ProposeResult.Position"/>.</summary>
     Proposed,
 
     /// <summary>This server does not lead, or it is transferring its leadership.</summary>
@@ -28,8 +28,8 @@ public enum ProposeOutcome
     Overloaded,
 
     /// <summary>
-    /// The configuration change is not allowed now. Another change is uncommitted, the leader has
-    /// not committed an entry of its own term yet, or the change takes more than one step.
+    /// The configuration change is not allowed now. Another change is uncommitted, the leader has not committed an entry of its
+    /// own term yet, the change takes more than one step, or no majority of the new configuration responds.
     /// </summary>
     ChangeRefused,
 }
@@ -57,7 +57,7 @@ public sealed partial class RaftCore
     private bool _hardStateChanged;
     private LogIndex? _truncateFrom;
 
-    /// <summary>Starts as a follower with the state that was recovered from disk.</summary>
+    /// <summary>Creates a follower with the state that was recovered from disk.</summary>
     public RaftCore(RaftOptions options, RecoveredLog recovered)
     {
         Invariant.Require(
@@ -95,7 +95,7 @@ public sealed partial class RaftCore
     /// <summary>The latest term this server has seen.</summary>
     public Term CurrentTerm { get; private set; }
 
-    /// <summary>The server that received this server's vote in the current term.</summary>
+    /// <summary>The server for which this server voted in the current term, or null.</summary>
     public ServerId? VotedFor { get; private set; }
 
     /// <summary>The leader of the current term, if known. May be this server.</summary>
@@ -129,8 +129,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Handles a message from another server. A message for another incarnation of this node is
-    /// dropped. The caller has already checked the message with <see cref="MessageRules"/>.
+    /// Handles a message from another server. A message for another incarnation of this node is dropped. The caller has already
+    /// checked the message with <see cref="MessageRules"/>.
     /// </summary>
     /// <returns>The reason if the message was dropped because it contradicts what this server knows. Otherwise null.</returns>
     public string? Receive(Message message)
@@ -247,11 +247,12 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A server with a wiped disk is a new server. Messages from its previous incarnation are ignored, including their terms.
-    /// Some senders need not be voters in this server's configuration:
-    /// (1) The sender of one of the four message types that only an elected leader sends.
+    /// Whether to accept a message from this sender. A server with a wiped disk is a new server, so messages from its previous
+    /// incarnation are ignored, including their terms. Messages from voters are accepted. These senders are accepted even if they
+    /// are not voters in this server's configuration:
+    /// (1) A leader: the sender of one of the four message types that only an elected leader sends.
     /// (2) A candidate, because the candidate's log may be longer and already make it a voter (thesis §4.1).
-    /// (3) A server that is being removed, which responds to its leader until the end.
+    /// (3) A server that is being removed, which responds to its leader until the leader stops replicating to it.
     /// </summary>
     private bool IsFromCurrentIncarnation(Message message)
     {

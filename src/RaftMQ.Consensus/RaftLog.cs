@@ -8,7 +8,10 @@ public sealed class RaftLog
 {
     private const int FirstCapacity = 1_024;
 
-    /// <summary>The memory that an entry needs besides its payload: its slot and the array of the payload.</summary>
+    /// <summary>
+    /// The bytes of memory that an entry needs besides its payload: its slot in the buffer, and the overhead of the payload
+    /// array.
+    /// </summary>
     private const int EntryBytes = 96;
 
     private readonly List<TermRange> _terms;
@@ -18,12 +21,12 @@ public sealed class RaftLog
     private long _bytes;
 
     /// <summary>
-    /// Whether the last entry may be older than <see cref="LastTime"/>. True after a truncation if the new last entry is not in
-    /// memory.
+    /// Whether <see cref="LastTime"/> is only an upper bound for the time of the last entry. True after a truncation if the new
+    /// last entry is not in memory.
     /// </summary>
     private bool _lastTimeIsUpperBound;
 
-    /// <summary>Creates the log from what storage has recovered.</summary>
+    /// <summary>Creates the log from the state that was recovered from disk.</summary>
     public RaftLog(RecoveredLog recovered)
     {
         Invariant.Require(recovered.LastIndex >= recovered.Base.Index, "a log ends at its base or after it");
@@ -59,15 +62,16 @@ public sealed class RaftLog
     /// </summary>
     public LogTime LastTime { get; private set; }
 
-    /// <summary>The approximate memory of the cached entries.</summary>
+    /// <summary>The approximate size of the cached entries in memory, in bytes.</summary>
     public long MemoryBytes => _bytes;
 
     /// <summary>The first index whose entry is in memory; the index after <see cref="Last"/> if no entry is in memory.</summary>
     public LogIndex FirstInMemory => new(Last.Index.Value - (ulong)_count + 1);
 
     /// <summary>
-    /// The term of the entry at an index; 0 for index 0. Null after the end of the log and before <see cref="Base"/>. Null before
-    /// the base means "unknown", not a conflict. The term of the base itself is known.
+    /// Returns the term of the entry at an index; 0 for index 0. Returns null for an index after the end of the log or before
+    /// <see cref="Base"/>. Before the base, null means that the term is unknown, not that there is a conflict. The term of the
+    /// base itself is known.
     /// </summary>
     public Term? TermAt(LogIndex index)
     {
@@ -89,7 +93,10 @@ public sealed class RaftLog
     /// </summary>
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <summary>The first index after the base with the same term as this index. The index must be after the base.</summary>
+    /// <summary>
+    /// Returns the first index after the base whose entry has the same term as the entry at <paramref name="index"/>. The given
+    /// index must be after the base.
+    /// </summary>
     public LogIndex FirstOfTermAt(LogIndex index)
     {
         Invariant.Require(index > Base.Index && index <= Last.Index, "the entry is in the log");
@@ -168,7 +175,8 @@ public sealed class RaftLog
     }
 
     /// <summary>
-    /// Evicts the oldest entries from memory, up to an index, until at most <paramref name="keepBytes"/> are in use.
+    /// Evicts the oldest entries from memory until at most <paramref name="keepBytes"/> are in use. Entries after
+    /// <paramref name="index"/> are never evicted.
     /// </summary>
     internal void EvictUpTo(LogIndex index, long keepBytes)
     {

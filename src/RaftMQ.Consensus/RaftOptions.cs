@@ -3,7 +3,7 @@ namespace RaftMQ.Consensus;
 /// <summary>The settings of a <see cref="RaftCore"/>. Times are in ticks.</summary>
 public sealed record RaftOptions
 {
-    /// <summary>This server.</summary>
+    /// <summary>The node id and incarnation of this server.</summary>
     public required ServerId Self { get; init; }
 
     /// <summary>The seed for random election timeouts. Use a different seed for each start.</summary>
@@ -13,44 +13,47 @@ public sealed record RaftOptions
     public int TickMilliseconds { get; init; } = 10;
 
     /// <summary>
-    /// The smallest value of <see cref="RaftCore.ElectionTimeoutTicks"/>. At least 4 times <see cref="HeartbeatTicks"/>.
+    /// The lower limit of the adaptive timeout <see cref="RaftCore.ElectionTimeoutTicks"/>. At least 4 times
+    /// <see cref="HeartbeatTicks"/>.
     /// </summary>
     public int ElectionTimeoutTicks { get; init; } = 20;
 
     /// <summary>
-    /// The largest election timeout that this server announces as a leader. At least <see cref="ElectionTimeoutTicks"/>.
+    /// The maximum election timeout that this server announces as a leader. At least <see cref="ElectionTimeoutTicks"/>.
     /// </summary>
     public int MaxElectionTimeoutTicks { get; init; } = 500;
 
     /// <summary>
-    /// The time window of the leader's response times. A measurement expires after one to two windows. At least 1.
+    /// The length of the time window in which the leader tracks the longest response time of each peer. A measured response time
+    /// is forgotten after one to two windows. At least 1.
     /// </summary>
     public int WaitWindowTicks { get; init; } = 3_000;
 
     /// <summary>
-    /// A long response time expires early if all responses were four times faster for this many ticks. At least 1.
+    /// The number of ticks after which the leader forgets a long response time early, if all responses in that period were at
+    /// least four times faster. At least 1.
     /// </summary>
     public int RecoveryTicks { get; init; } = 400;
 
     /// <summary>Ticks between the leader's heartbeats. At least 1.</summary>
     public int HeartbeatTicks { get; init; } = 5;
 
-    /// <summary>The largest payload of one AppendEntries in bytes. A larger entry is sent alone.</summary>
+    /// <summary>The maximum size of all payloads in one AppendEntries, in bytes. A larger entry is sent alone.</summary>
     public int MaxAppendBytes { get; init; } = 256 * 1024;
 
-    /// <summary>The largest number of entries in one AppendEntries.</summary>
+    /// <summary>The maximum number of entries in one AppendEntries.</summary>
     public int MaxAppendEntries { get; init; } = 1024;
 
-    /// <summary>The largest number of non-empty AppendEntries in flight per follower.</summary>
+    /// <summary>The maximum number of non-empty AppendEntries in flight per follower.</summary>
     public int MaxInFlightAppends { get; init; } = 16;
 
-    /// <summary>The largest number of payload bytes in flight per follower.</summary>
+    /// <summary>The maximum number of payload bytes in flight per follower.</summary>
     public long MaxInFlightBytes { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The largest number of uncommitted payload bytes on a leader. At this limit, proposals are refused.</summary>
+    /// <summary>The maximum number of uncommitted payload bytes on a leader. At this limit, proposals are refused.</summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>The largest number of uncommitted entries on a leader.</summary>
+    /// <summary>The maximum number of uncommitted entries on a leader.</summary>
     public int MaxUncommittedEntries { get; init; } = 65_536;
 
     /// <summary>
@@ -59,7 +62,9 @@ public sealed record RaftOptions
     /// </summary>
     public long TailBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>The largest piece of a snapshot in bytes, 1 to <see cref="Messages.InstallSnapshot.MaxDataBytes"/>.</summary>
+    /// <summary>
+    /// The maximum size of a piece of a snapshot in bytes, 1 to <see cref="Messages.InstallSnapshot.MaxDataBytes"/>.
+    /// </summary>
     public int MaxSnapshotPieceBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
@@ -72,7 +77,7 @@ public sealed record RaftOptions
         init;
     }
 
-    /// <summary>The largest number of reads that wait for a confirmation of leadership.</summary>
+    /// <summary>The maximum number of reads that wait for a confirmation of leadership.</summary>
     public int MaxPendingReads { get; init; } = 65_536;
 
     /// <summary>Converts a duration to whole ticks. The result is rounded down, and is at least 1.</summary>

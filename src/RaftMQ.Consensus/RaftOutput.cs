@@ -2,27 +2,31 @@ using RaftMQ.Consensus.Messages;
 
 namespace RaftMQ.Consensus;
 
-/// <summary>A read may use the state of any server that has applied <paramref name="Index"/>.</summary>
+/// <summary>
+/// A read whose read index is confirmed. The read may use the state of any server that has applied <paramref name="Index"/>.
+/// </summary>
 public readonly record struct ReadReady(ReadId Read, LogIndex Index);
 
 /// <summary>
-/// Requests log entries that a follower needs and that are no longer in memory. Complete the request with
+/// A request to load log entries that a follower needs and that are no longer in memory. Complete the request with
 /// <see cref="RaftCore.OnEntriesLoaded"/>.
 /// </summary>
 /// <param name="For">The follower.</param>
 /// <param name="First">The first entry needed.</param>
 /// <param name="Last">The last entry that may be loaded. This entry exists and is durable.</param>
-/// <param name="MaxBytes">The limit for the sum of the payloads. The first entry is loaded even if it exceeds the limit.</param>
+/// <param name="MaxBytes">
+/// The maximum total size of the payloads in bytes. The first entry is loaded even if it exceeds the limit.
+/// </param>
 public readonly record struct LoadRequest(ServerId For, LogIndex First, LogIndex Last, int MaxBytes);
 
 /// <summary>
-/// Requests a piece of a snapshot for a follower. Complete the request with <see cref="RaftCore.OnSnapshotLoaded"/> or
+/// A request to load a piece of a snapshot for a follower. Complete the request with <see cref="RaftCore.OnSnapshotLoaded"/> or
 /// <see cref="RaftCore.OnSnapshotGone"/>.
 /// </summary>
 /// <param name="For">The follower.</param>
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
-/// <param name="Offset">The first byte of the piece.</param>
-/// <param name="MaxBytes">The largest size of the piece.</param>
+/// <param name="Offset">The offset of the piece in the snapshot, in bytes.</param>
+/// <param name="MaxBytes">The maximum size of the piece in bytes.</param>
 public readonly record struct SnapshotLoad(ServerId For, LogPosition Snapshot, long Offset, int MaxBytes);
 
 /// <summary>
@@ -34,7 +38,7 @@ public readonly record struct SnapshotLoad(ServerId For, LogPosition Snapshot, l
 /// <param name="From">The leader. A transfer is identified by the leader, the term and the snapshot.</param>
 /// <param name="Term">The leader's term.</param>
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
-/// <param name="Offset">The first byte of the piece.</param>
+/// <param name="Offset">The offset of the piece in the snapshot, in bytes.</param>
 /// <param name="IsLast">Whether this is the last piece. If so, the snapshot must then replace the log and the state.</param>
 public sealed record SnapshotPiece(
     ServerId From, Term Term, LogPosition Snapshot, long Offset, ReadOnlyMemory<byte> Data, bool IsLast);
@@ -58,10 +62,10 @@ public sealed class RaftOutput
     /// <summary>Entries to append after the truncation.</summary>
     public List<LogEntry> Append { get; } = [];
 
-    /// <summary>Messages that depend only on durable state.</summary>
+    /// <summary>Messages that may be sent at once, because they depend only on durable state.</summary>
     public List<Message> SendNow { get; } = [];
 
-    /// <summary>Messages that must wait for the disk.</summary>
+    /// <summary>Messages that may be sent only when this write and all earlier writes are durable.</summary>
     public List<Message> SendAfterPersist { get; } = [];
 
     /// <summary>The new commit index, if it changed. Entries up to it may be applied.</summary>
@@ -82,7 +86,7 @@ public sealed class RaftOutput
     /// <summary>Received snapshot pieces, to be stored in order after the log write. No message waits for the pieces.</summary>
     public List<SnapshotPiece> SnapshotPieces { get; } = [];
 
-    /// <summary>Whether there is anything to write.</summary>
+    /// <summary>Whether there is a hard state, a truncation or an entry to write to disk.</summary>
     public bool HasPersist => HardState is not null || TruncateFrom is not null || Append.Count > 0;
 
     /// <summary>Prepares this object for the next step. The lists keep their memory.</summary>

@@ -10,8 +10,8 @@ public sealed record RecoveredLog
     public HardState HardState { get; init; }
 
     /// <summary>
-    /// The last compacted entry, or zero if the log starts with index 1. This entry and all before
-    /// it are committed and in a snapshot (§7).
+    /// The last compacted entry, or zero if the log starts with index 1. This entry and all before it are committed and in a
+    /// snapshot (§7).
     /// </summary>
     public LogPosition Base { get; init; }
 
@@ -19,11 +19,12 @@ public sealed record RecoveredLog
     public LogIndex LastIndex { get; init; }
 
     /// <summary>
-    /// The highest index that is known to be committed, from the newest snapshot. Never before <see cref="Base"/>.
+    /// The highest index that is known to be committed, which is the last index of the newest snapshot. Never before
+    /// <see cref="Base"/>.
     /// </summary>
     public LogIndex CommittedIndex { get; init; }
 
-    /// <summary>The time of the last entry, or that of a later entry that was truncated.</summary>
+    /// <summary>The time of the last entry, or the time of a later entry that was truncated.</summary>
     public LogTime LastTime { get; init; }
 
     /// <summary>The terms of all entries after <see cref="Base"/> in ascending order.</summary>

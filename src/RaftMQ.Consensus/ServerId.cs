@@ -13,9 +13,9 @@ public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 }
 
 /// <summary>
-/// A node and its incarnation. A new data folder gets a new random incarnation. A configuration
-/// names incarnations, and only their votes and acknowledgements count. So a node with a wiped disk
-/// cannot contradict what its previous incarnation has confirmed.
+/// The id of a server: a node id and an incarnation. The incarnation is a random number that a node gets with each new data
+/// folder. A configuration names incarnations, and only their votes and acknowledgements count. So a node with a wiped disk
+/// cannot contradict the votes and acknowledgements of its previous incarnation.
 /// </summary>
 /// <param name="Incarnation">The incarnation of the data folder, or 0 if it is not known yet.</param>
 public readonly record struct ServerId(NodeId Node, ulong Incarnation)
@@ -30,7 +30,7 @@ public readonly record struct ClusterId(UInt128 Value)
     /// <summary>No cluster: the node is uninitialised.</summary>
     public static readonly ClusterId None;
 
-    /// <summary>Whether this is the id of a cluster.</summary>
+    /// <summary>Whether this id is not <see cref="None"/>.</summary>
     public bool IsSet => Value != 0;
 
     /// <summary>Reads the result of <see cref="ToString"/>.</summary>

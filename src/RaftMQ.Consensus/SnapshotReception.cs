@@ -37,7 +37,7 @@ internal sealed class SnapshotReception
     public bool IsInstalling => Writing is { IsLast: true };
 
     /// <summary>
-    /// Whether pieces are rejected for now, because the disk is writing a piece or has recently refused a piece.
+    /// Whether pieces are temporarily rejected, because a piece is being written or a piece recently could not be stored.
     /// </summary>
     public bool IsBusy => Writing is not null || _pauseTicks > 0;
 
@@ -47,7 +47,7 @@ internal sealed class SnapshotReception
     /// <summary>Whether the leader sent this request after all other requests that have arrived.</summary>
     public bool IsLatest(InstallSnapshot request) => request.Number > _latestNumber;
 
-    /// <summary>Whether this transfer is of a newer snapshot than the request, from the same leader and term.</summary>
+    /// <summary>Whether this transfer has the same leader and term as the request, but a newer snapshot.</summary>
     public bool IsNewerThan(InstallSnapshot request) =>
         request.From == _leader && request.Term == Term && request.Snapshot.Index < _snapshot.Index;
 
@@ -76,7 +76,7 @@ internal sealed class SnapshotReception
         Writing = null;
     }
 
-    /// <summary>Resets the transfer after the disk has deleted all pieces.</summary>
+    /// <summary>Resets the transfer after a piece could not be stored and all pieces were deleted.</summary>
     public void OnFailed(int pauseTicks)
     {
         NextOffset = 0;

@@ -26,7 +26,7 @@ public sealed class SnapshotTransfer
     /// <summary>Ticks since the start of the transfer.</summary>
     internal int Ticks { get; set; }
 
-    /// <summary>Ticks since the last progress.</summary>
+    /// <summary>Ticks since <see cref="Offset"/> last rose.</summary>
     internal int StalledTicks { get; set; }
 
     /// <summary>The pending request to load the next piece, or null.</summary>
@@ -46,15 +46,15 @@ public sealed class SnapshotTransfer
     {
         if (response.IsBusy)
         {
-            // The follower's disk is still writing the piece. A second copy would be ignored.
+            // The follower's disk is still writing the piece. Do not resend the piece, because the follower would ignore it.
             return true;
         }
 
         if (response.NextOffset == Offset || response.NextOffset > _lastPieceEnd)
         {
-            // No progress. An offset after the last sent byte is no progress either: it belongs to an earlier transfer of the
-            // same snapshot. If this response is to a message that was sent after the piece, the piece is lost and must be
-            // resent.
+            // The follower has made no progress. An offset after the last sent byte does not count as progress, because it comes
+            // from an earlier transfer of the same snapshot. If the follower is responding to a message that was sent after the
+            // piece, the piece was lost and must be resent.
             IsPieceInFlight &= response.Number <= _lastPieceNumber;
             return true;
         }

@@ -1,8 +1,8 @@
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// A small random number generator. The same seed gives the same numbers on every machine (Steele,
-/// Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
+/// A small random number generator. The same seed gives the same numbers on every machine (Steele, Lea, Flood: "Fast splittable
+/// pseudorandom number generators", 2014).
 /// </summary>
 internal sealed class SplitMix(ulong seed)
 {

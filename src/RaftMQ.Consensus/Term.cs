@@ -6,7 +6,7 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     /// <summary>The term before any election.</summary>
     public static readonly Term Zero = new(0);
 
-    /// <summary>The next term. A candidate starts it.</summary>
+    /// <summary>The next term, which a candidate uses for its election.</summary>
     public Term Next => new(Value + 1);
 
     /// <inheritdoc/>

@@ -5,8 +5,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage;
 
 /// <summary>
-/// Empties a data folder, or sets a damaged folder aside. A marker file records that the operation has begun. So after a crash,
-/// the next start finishes the operation and never uses the remaining files as a log.
+/// Empties a data folder, or sets a damaged folder aside by renaming its files. A marker file records that the operation has
+/// begun. So after a crash, the next start finishes the operation and never uses the remaining files as a log.
 /// </summary>
 public static class DataFolder
 {
@@ -25,7 +25,7 @@ public static class DataFolder
     private const string AsidePrefix = "aside.";
     private const string LockFile = "lock";
 
-    /// <summary>Deletes all files except the lock, durably.</summary>
+    /// <summary>Deletes all files except the lock file, and makes the deletion durable.</summary>
     public static void Discard(IFileSystem files)
     {
         files.Create(DiscardMark).Dispose();
@@ -68,8 +68,7 @@ public static class DataFolder
         }
         catch (DiskFullException e)
         {
-            // Some files may already be renamed, so the caller must not treat the folder as
-            // unchanged.
+            // Some files may already be renamed, so the caller must not treat the folder as unchanged.
             throw new StorageFailedException(
                 $"{files.Description}: the damaged folder could not be set aside completely: {e.Message}; "
                 + "the next start continues",
@@ -102,8 +101,8 @@ public static class DataFolder
     public static bool IsAside(string name) => name.StartsWith(AsidePrefix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether a file is exempt from the budget. True for the files that were set aside and for the markers of that operation,
-    /// because setting a folder aside must work even if the budget is used up.
+    /// Whether a file is exempt from the folder's size limit. True for the files that were set aside and for the markers of that
+    /// operation, because setting a folder aside must work even if the folder has reached its limit.
     /// </summary>
     internal static bool IsOutsideBudget(string name) => IsAside(name) || name is UnfinishedMark or DamagedMark or AsideMark;
 
@@ -140,7 +139,7 @@ public static class DataFolder
         }
     }
 
-    /// <summary>Whether <see cref="SetAside"/> deletes a file.</summary>
+    /// <summary>Whether <see cref="SetAside"/> deletes a file instead of renaming it.</summary>
     public static bool CanBeDeleted(string name) =>
         IsAside(name) || SpareSegments.IsSpare(name) || name.EndsWith(".tmp", StringComparison.Ordinal);
 

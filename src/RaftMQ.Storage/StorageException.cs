@@ -14,8 +14,8 @@ public sealed class StorageDamagedException(string message) : Exception(message)
 public sealed class StorageRefusedException(string message) : Exception(message);
 
 /// <summary>
-/// The process or the machine has too many open files. The data is not damaged, so this is neither
-/// an <see cref="IOException"/> nor a storage failure.
+/// The process or the machine has too many open files. The data is not damaged, so this is neither an <see cref="IOException"/>
+/// nor a storage failure.
 /// </summary>
 public sealed class TooManyOpenFilesException(string folder) : Exception(
     $"a file in {folder} cannot be opened: this process or this machine has too many open files; "

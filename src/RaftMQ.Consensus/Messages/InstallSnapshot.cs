@@ -1,21 +1,22 @@
 namespace RaftMQ.Consensus.Messages;
 
 /// <summary>
-/// The leader sends a piece of a snapshot to a follower that needs compacted entries (§7). Raft does not parse the data. With no
-/// data and <paramref name="IsLast"/> false, the message is a heartbeat. A heartbeat asks at which offset to continue, and never
-/// starts a transfer.
+/// A piece of a snapshot, which the leader sends to a follower that needs compacted entries (§7). Raft does not parse the data.
+/// If the message has no data and <paramref name="IsLast"/> is false, the message is a heartbeat. A heartbeat asks the follower
+/// at which offset to continue, and never starts a transfer.
 /// </summary>
 /// <param name="From">The leader.</param>
 /// <param name="To">The follower.</param>
 /// <param name="Term">The leader's term.</param>
-/// <param name="Snapshot">The last entry that the snapshot covers. The leader, the term and the
-/// snapshot identify the transfer.</param>
+/// <param name="Snapshot">
+/// The last entry that the snapshot covers. The leader, the term and the snapshot identify the transfer.
+/// </param>
 /// <param name="Offset">The offset of the data in the snapshot, in bytes. Not negative.</param>
 /// <param name="Data">At most <see cref="MaxDataBytes"/> bytes of the snapshot.</param>
 /// <param name="IsLast">Whether this is the end of the snapshot.</param>
 /// <param name="ReadRound">The latest round of leadership confirmation (thesis §6.4). The response echoes the round.</param>
 /// <param name="Number">
-/// The sequence number of this message, counted from 1 per follower and term. The response echoes the number.
+/// The sequence number of this message. The leader counts from 1 for each follower and each term. The response echoes the number.
 /// </param>
 public sealed record InstallSnapshot(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long Offset, ReadOnlyMemory<byte> Data, bool IsLast,
@@ -23,8 +24,8 @@ public sealed record InstallSnapshot(
     : Message(From, To, Term)
 {
     /// <summary>
-    /// The largest amount of data in one message, the same on every node. The limit equals the largest payload of an entry, so
-    /// that a connection needs only one limit.
+    /// The maximum size of the data in one message, in bytes. The limit is the same on every node. It equals the maximum payload
+    /// of an entry, so that a connection needs only one limit.
     /// </summary>
     public const int MaxDataBytes = LogEntry.MaxPayloadBytes;
 
@@ -40,16 +41,19 @@ public sealed record InstallSnapshot(
 /// <param name="To">The leader.</param>
 /// <param name="Term">The follower's term.</param>
 /// <param name="Snapshot">The snapshot of the request.</param>
-/// <param name="NextOffset">The number of stored bytes, which is the offset to continue with. 0 if
-/// the transfer is not known.</param>
-/// <param name="IsInstalled">Whether the follower's log is durable up to the snapshot's last entry
-/// and matches the leader's.</param>
-/// <param name="ReadRound">The round of the request, or of a later request of the same transfer.</param>
+/// <param name="NextOffset">
+/// The number of bytes that the follower has stored, which is the offset of the next piece. 0 if the follower does not know the
+/// transfer.
+/// </param>
+/// <param name="IsInstalled">
+/// Whether the follower's log matches the leader's log up to the snapshot's last entry, and is durable up to that entry.
+/// </param>
+/// <param name="ReadRound">The read round of the request, or of a later request of the same transfer.</param>
 /// <param name="AcceptsPublishes">Whether the follower's disk has space for publishes (docs/decisions/0009).</param>
 /// <param name="Number">The sequence number of the request, or of a later request of the same transfer.</param>
 /// <param name="IsBusy">
-/// Whether the follower rejects pieces for now, because its disk is writing a piece or has refused a piece.
-/// <paramref name="NextOffset"/> may still rise without another piece.
+/// Whether the follower temporarily rejects pieces, because it is still writing a piece or has recently failed to store a piece.
+/// When the write completes, <paramref name="NextOffset"/> rises although the leader has sent no further piece.
 /// </param>
 public sealed record InstallSnapshotResponse(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long NextOffset, bool IsInstalled, ulong ReadRound,

@@ -30,8 +30,8 @@ public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, 
     : Message(From, To, Term);
 
 /// <summary>
-/// The leader replicates entries (§5.3). Without entries this is a heartbeat. The follower checks
-/// the previous entry in both cases.
+/// The leader replicates entries (§5.3). Without entries this is a heartbeat. The follower checks the previous entry in both
+/// cases.
 /// </summary>
 /// <param name="From">The leader.</param>
 /// <param name="To">The follower.</param>
@@ -40,8 +40,9 @@ public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, 
 /// <param name="Entries">The entries after <paramref name="Previous"/>, without gaps. There may be none.</param>
 /// <param name="LeaderCommit">The leader's commit index.</param>
 /// <param name="ReadRound">The latest round of leadership confirmation (thesis §6.4). The response echoes the round.</param>
-/// <param name="ElectionTimeoutMs">The shortest election timeout for the follower, 1 to
-/// <see cref="MessageRules.MaxElectionTimeoutMs"/>.</param>
+/// <param name="ElectionTimeoutMs">
+/// The minimum election timeout that the follower must use, 1 to <see cref="MessageRules.MaxElectionTimeoutMs"/>.
+/// </param>
 public sealed record AppendEntries(
     ServerId From, ServerId To, Term Term, LogPosition Previous, ReadOnlyMemory<LogEntry> Entries, LogIndex LeaderCommit,
     ulong ReadRound, int ElectionTimeoutMs)
@@ -51,24 +52,28 @@ public sealed record AppendEntries(
 /// <param name="From">The follower.</param>
 /// <param name="To">The leader.</param>
 /// <param name="Term">The follower's term.</param>
-/// <param name="Success">Whether the follower's log contains the previous entry.</param>
+/// <param name="Success">
+/// Whether the follower's log contains the entry that the request names as <see cref="AppendEntries.Previous"/>.
+/// </param>
 /// <param name="MatchIndex">
 /// On success: the follower's <em>durable</em> log matches the leader's log up to this index, which is at most the last index of
 /// the request. On failure: zero.
 /// </param>
 /// <param name="Conflict">
-/// On failure: the hint of §5.3. The hint is the term of the follower's entry at the previous index, and the first index with
-/// that term. If the follower's log is too short, the hint is the index after its last entry, with term 0. Zero means that the
-/// leader must not retry with other entries.
+/// On failure: a hint where the logs differ (§5.3). The hint is the term of the follower's entry at the request's previous index,
+/// and the first index with that term. If the follower's log is too short, the hint is the index after its last entry, with term
+/// 0. A zero position means that the leader must not retry with other entries.
 /// </param>
-/// <param name="ReadRound">The round of the request.</param>
+/// <param name="ReadRound">The read round of the request.</param>
 /// <param name="AcceptsPublishes">Whether the follower's disk has space for publishes (docs/decisions/0009).</param>
 public sealed record AppendEntriesResponse(
     ServerId From, ServerId To, Term Term, bool Success, LogIndex MatchIndex, LogPosition Conflict, ulong ReadRound,
     bool AcceptsPublishes)
     : Message(From, To, Term);
 
-/// <summary>A follower asks the leader at which index it may read (thesis §6.4).</summary>
+/// <summary>
+/// A follower asks the leader for a read index: the index that the follower must apply before it reads (thesis §6.4).
+/// </summary>
 /// <param name="From">The follower.</param>
 /// <param name="To">The leader.</param>
 /// <param name="Term">The follower's term.</param>
@@ -86,7 +91,7 @@ public sealed record ReadIndexRequest(ServerId From, ServerId To, Term Term, Rea
 public sealed record ReadIndexResponse(ServerId From, ServerId To, Term Term, ReadId Read, LogIndex Index)
     : Message(From, To, Term);
 
-/// <summary>The leader asks a follower with a complete log to start an election at once (thesis §3.10).</summary>
+/// <summary>The leader asks a follower that has all entries to start an election at once (thesis §3.10).</summary>
 /// <param name="From">The leader.</param>
 /// <param name="To">The transfer target.</param>
 /// <param name="Term">The leader's term.</param>
@@ -111,14 +116,17 @@ public sealed record TransferRefusal(ServerId From, ServerId To, Term Term) : Me
 public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : Message(From, To, Term);
 
 /// <summary>
-/// Sent after two servers connect: what the sender remembers about the receiver. The receiver uses this notice to detect that its
+/// Tells a newly connected server what the sender remembers about that server. The receiver uses this notice to detect that its
 /// data folder was restored from an old copy (docs/decisions/0004). The notice also tells a removed server of its removal, even
-/// if the log no longer contains that entry.
+/// if the entry that removed the server has been compacted.
 /// </summary>
 /// <param name="To">The receiver, in the incarnation that the sender remembers.</param>
-/// <param name="Term">The highest term in which the receiver has confirmed something durable.</param>
+/// <param name="Term">
+/// The highest term that the sender knows to be durable on the receiver, from the receiver's earlier messages.
+/// </param>
 /// <param name="MatchIndex">
-/// The highest index that the receiver acknowledged to the sender, if the sender led that term. Otherwise zero.
+/// The highest index that the receiver acknowledged in <paramref name="Term"/>, if the sender was the leader of that term.
+/// Otherwise zero.
 /// </param>
 /// <param name="RemovedAt">
 /// The position of the latest committed configuration that the sender knows, if that configuration does not contain the receiver.

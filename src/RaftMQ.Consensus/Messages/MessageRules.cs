@@ -1,30 +1,35 @@
 namespace RaftMQ.Consensus.Messages;
 
 /// <summary>
-/// Validates a message without looking at any server's state. An invalid message is dropped and its sender is reported. Otherwise
-/// the message could end the process, or be stored and then end the process at every start.
+/// Validates a message without looking at any server's state. An invalid message is dropped and its sender is reported. Without
+/// these checks, an invalid message could crash the process, or be stored and then crash the process at every start.
 /// </summary>
 public static class MessageRules
 {
-    /// <summary>The longest election timeout that a leader may announce. A huge value would prevent all elections.</summary>
+    /// <summary>The maximum election timeout that a leader may announce. A huge value would prevent all elections.</summary>
     public const int MaxElectionTimeoutMs = 60_000;
 
     /// <summary>
-    /// The largest payload of a configuration entry. The largest configuration has 9,526 bytes, and two configurations must fit
-    /// into the header of a snapshot.
+    /// The maximum size of the payload of a configuration entry, in bytes. The largest possible configuration has 9,526 bytes.
+    /// The limit is needed because two configurations must fit into the header of a snapshot.
     /// </summary>
     public const int MaxConfigurationBytes = 16 * 1024;
 
-    /// <summary>No log ever reaches this index. The limit prevents an overflow.</summary>
+    /// <summary>The maximum valid log index. No real log reaches this index; the limit only prevents an overflow.</summary>
     private static readonly LogIndex MaxIndex = new(ulong.MaxValue >> 8);
 
-    /// <summary>No cluster ever reaches this term. Without a limit, one wrong term could prevent all elections.</summary>
+    /// <summary>
+    /// The maximum valid term. No real cluster reaches this term. Without a limit, one message with a huge term could prevent all
+    /// later elections.
+    /// </summary>
     private static readonly Term MaxTerm = new(ulong.MaxValue >> 8);
 
-    /// <summary>No snapshot is ever this large. The limit prevents an overflow of offsets.</summary>
+    /// <summary>
+    /// The maximum size of a snapshot in bytes. No real snapshot is this large; the limit only prevents an overflow of offsets.
+    /// </summary>
     private const long MaxSnapshotBytes = long.MaxValue >> 8;
 
-    /// <summary>Returns the rule that a message breaks, or null.</summary>
+    /// <summary>Returns why a message is invalid, or null if the message is valid.</summary>
     /// <param name="understands">
     /// The cluster versions that this program supports. A configuration of a newer version is not parsed, because its format may
     /// differ. The caller must refuse that configuration.
@@ -88,7 +93,7 @@ public static class MessageRules
             : $"its previous entry is {append.Previous}, which is later than its own term {append.Term}";
     }
 
-    /// <summary>Returns the rule that an entry breaks, or null.</summary>
+    /// <summary>Returns why an entry is invalid, or null if the entry is valid.</summary>
     /// <param name="understands">The cluster versions that this program supports.</param>
     public static string? Broken(in LogEntry entry, ClusterVersions understands) =>
         entry.Payload.Length > LogEntry.MaxPayloadBytes

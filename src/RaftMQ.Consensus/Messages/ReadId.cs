@@ -1,4 +1,4 @@
 namespace RaftMQ.Consensus.Messages;
 
-/// <summary>The id of a read, counted separately by each process.</summary>
+/// <summary>The id of a linearizable read. The ids are unique only within one process.</summary>
 public readonly record struct ReadId(ulong Value);

@@ -5,15 +5,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// An immutable file with the live message bodies of deleted log entries. The file is either a former log segment or a copy of
-/// the live parts of entries. Both kinds have the format of a segment.
+/// An immutable file with the live (still needed) message bodies of deleted log entries. The file is either a former log segment
+/// or a copy of the live parts of entries. Both kinds have the format of a segment.
 /// </summary>
 internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last, WalOptions sizes)
 {
     private SparseIndex? _index;
 
     /// <summary>
-    /// The first entry of the log range that the file replaces. Data that is missing from this range is no longer needed.
+    /// The first entry of the log range that the file replaces. Data of this range that is not in the file is no longer needed.
     /// </summary>
     public LogIndex First { get; } = first;
 
@@ -41,7 +41,9 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
         }
     }
 
-    /// <summary>Reads forward until all parts are found, or until the index allows skipping ahead to the next part.</summary>
+    /// <summary>
+    /// Reads records sequentially. Stops when all parts are found, or when the index has a point that is closer to the next part.
+    /// </summary>
     private void ReadFrom(SegmentReader reader, PartSearch search)
     {
         while (search.Next is { } next && Covers(next.Entry) && !_index!.Before(next.Entry)!.Value.IsAfter(0, reader.End))
@@ -72,7 +74,7 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
         ulong last = 0;
         while (reader.TryNext(out RecordHeader record, out _))
         {
-            // Index only the first part of an entry, because a read must start there.
+            // Add an index point only for the first part of an entry, because a read of the entry must start at that part.
             if (record.Type is RecordType.Entry or RecordType.Part && record.Index != last)
             {
                 index.AddIfFar(new IndexPoint(new LogIndex(record.Index), 0, reader.RecordOffset, previousCrc, record.UnitStart));

@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Bodies;
 /// </summary>
 internal static class BodyFileName
 {
-    /// <summary>The name of an unfinished file, which is deleted at startup.</summary>
+    /// <summary>The name of a body file while it is being written. A file with this name is deleted at startup.</summary>
     public const string Temporary = "bodies.tmp";
 
     private const string Ending = ".bodies";
@@ -21,8 +21,8 @@ internal static class BodyFileName
     public static bool IsBodyFile(string name) => TryRead(name, out _, out _);
 
     /// <summary>
-    /// Returns the body files of a folder, ordered by range. Two ranges are either disjoint or nested. Of two nested ranges, the
-    /// larger one is valid.
+    /// Returns the body files of a folder, ordered by range. Two ranges are either disjoint or nested. If they are nested, the
+    /// file with the larger range is valid and has replaced the other file.
     /// </summary>
     /// <param name="names">The names of all files.</param>
     public static IReadOnlyList<NamedBodies> FindIn(IReadOnlyList<string> names)
@@ -36,7 +36,8 @@ internal static class BodyFileName
             }
         }
 
-        // Sort by first index, longest range first. A range inside an earlier range belongs to a file that was already copied.
+        // Sort by first index, longest range first. If a range lies inside an earlier range, its file was already copied into the
+        // file of the earlier range.
         found.Sort((a, b) => a.First != b.First ? a.First.CompareTo(b.First) : b.Last.CompareTo(a.Last));
         NamedBodies? outermost = null;
         for (int i = 0; i < found.Count; i++)
@@ -76,7 +77,7 @@ internal static class BodyFileName
     }
 }
 
-/// <summary>What the file names in a folder say about one body file.</summary>
+/// <summary>A body file, as far as it is known from the file names in its folder.</summary>
 /// <param name="First">The first entry of the file's range.</param>
 /// <param name="Last">The last entry of the file's range.</param>
 /// <param name="Within">

@@ -4,22 +4,26 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Writes a body file in small steps. Each step is durable when it returns. The whole file is one write unit, because the file
-/// becomes valid only when it is complete and renamed.
+/// Writes a body file that is a copy of parts of entries. The caller adds the parts in small steps and syncs after each step.
+/// These syncs do not start a new write unit on a new page, as they do in the log. No reader needs separate units here, because
+/// the file becomes valid only when it is complete and renamed.
 /// </summary>
 internal sealed class BodyFileWriter : IDisposable
 {
-    /// <summary>The sequence number in the header of a copy. A segment has 1 or more, even after it became a body file.</summary>
+    /// <summary>
+    /// The sequence number that marks a body file as a copy, in the file's header. A log segment has a sequence number of 1 or
+    /// more, and keeps the number when it is renamed to a body file.
+    /// </summary>
     public const ulong SequenceOfCopy = 0;
 
     private readonly IFileSystem _files;
     private readonly string _temporary;
     private readonly SegmentWriter _writer;
 
-    /// <param name="maxBytes">A limit for the size of the file. No space is allocated.</param>
+    /// <param name="maxBytes">The maximum size of the file in bytes. No space is allocated in advance.</param>
     /// <param name="id">A random number on which all checksums of the file depend.</param>
     /// <param name="writeAheadBytes">How many bytes are buffered before a write to the file.</param>
-    /// <param name="temporary">The name until the file is complete.</param>
+    /// <param name="temporary">The name of the file until it is complete.</param>
     /// <exception cref="DiskFullException">There is no space. No file is left behind.</exception>
     public BodyFileWriter(
         IFileSystem files, int maxBytes, ulong id, int writeAheadBytes, string temporary = BodyFileName.Temporary)

@@ -100,7 +100,7 @@ public sealed class BodyStore
         }
     }
 
-    /// <summary>Adds a new file, and deletes the files whose ranges it contains.</summary>
+    /// <summary>Adds a new file, and deletes the files whose ranges lie inside the range of the new file.</summary>
     internal void Add(LogIndex first, LogIndex last)
     {
         int at = _bodies.FindIndex(file => file.Last >= first);

@@ -4,16 +4,18 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The parts of log entries that a snapshot refers to: its messages. No later state needs any other part of the entries that the
-/// snapshot covers. So all other parts may be deleted once this snapshot is the oldest. Adjacent messages are merged into one
-/// part. A part uses 7 to 8 bytes of memory.
+/// The set of live parts: the byte ranges of log entries that contain the messages of a snapshot. Neither the snapshot nor any
+/// later state needs the other bytes of the entries that the snapshot covers. So the other bytes may be deleted once this
+/// snapshot is the oldest. Adjacent messages are merged into one part. A part uses 7 to 8 bytes of memory.
 /// </summary>
 public sealed class LiveBodies
 {
     private const int PartsPerPage = 1_024;
     private const int PartsPerRead = 4_096;
 
-    /// <summary>Ascending. An index belongs to the last page that begins at or before it.</summary>
+    /// <summary>
+    /// The pages of parts, in ascending order. An entry belongs to the last page that begins at or before the entry's index.
+    /// </summary>
     private readonly List<LivePage> _pages = [];
 
     /// <summary>The position of the page that was used last. The next part often belongs to the same page.</summary>
@@ -85,7 +87,7 @@ public sealed class LiveBodies
         }
     }
 
-    /// <summary>Returns the position of the page to which an entry belongs.</summary>
+    /// <summary>Returns the position of the page to which an entry belongs. Creates the page if necessary.</summary>
     private int PositionFor(LogIndex entry)
     {
         ulong index = entry.Value;

@@ -12,7 +12,7 @@ internal sealed class LivePage(ulong first)
 {
     private LivePart[] _parts = [];
 
-    /// <summary>The largest number of consecutive entries that one page can span.</summary>
+    /// <summary>The maximum number of consecutive entries that one page can span.</summary>
     public static int MaxEntries => LivePart.MaxEntries;
 
     public ulong First { get; } = first;
@@ -56,7 +56,8 @@ internal sealed class LivePage(ulong first)
         : PositionOf((int)(entry.Value - First), 0);
 
     /// <summary>
-    /// Moves about half of the parts to a new page that follows this page. Returns null if most parts belong to the first entry.
+    /// Moves about half of the parts to a new page that follows this page, and returns the new page. Returns null if most parts
+    /// belong to the first entry, because the parts of one entry must stay in the same page.
     /// </summary>
     public LivePage? Split()
     {

@@ -7,8 +7,8 @@ namespace RaftMQ.Storage.Bodies;
 internal readonly struct LivePart
 {
     /// <summary>
-    /// A part begins at a multiple of this many bytes. Two parts with a smaller gap between them are merged, because the gap
-    /// costs less memory and disk space than a second part.
+    /// The alignment of a part's offset in bytes. Two parts are merged if the gap between them is smaller than this size, because
+    /// keeping the gap costs less memory and disk space than a second part.
     /// </summary>
     private const int UnitBytes = 256;
 
@@ -18,7 +18,10 @@ internal readonly struct LivePart
     private const int UnitBits = EndBits - 8;
     private const int EntryBits = 14;
 
-    /// <summary>Three bit fields: the highest bit of <see cref="End"/>, <see cref="Entry"/>, and the offset in units.</summary>
+    /// <summary>
+    /// Three bit fields: the highest bit of <see cref="End"/>, <see cref="Entry"/>, and the offset divided by
+    /// <see cref="UnitBytes"/>.
+    /// </summary>
     private readonly uint _place;
     private readonly ushort _lowEnd;
     private readonly byte _middleEnd;

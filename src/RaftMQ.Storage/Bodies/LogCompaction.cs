@@ -5,9 +5,10 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Frees the disk space of the log segments before the oldest snapshot (docs/decisions/0007). A segment without live bodies is
-/// deleted. A segment with many live bodies is renamed to a body file. If a segment has few live bodies, only those bodies are
-/// copied, not their whole entries. Body files with few live bodies are merged.
+/// Frees the disk space of the log segments before the oldest snapshot (docs/decisions/0007). A message body is live if the
+/// snapshot still needs it. A segment without live bodies is deleted. A segment with many live bodies is renamed to a body file.
+/// If a segment has few live bodies, only those bodies are copied, not their whole entries. Body files with few live bodies are
+/// merged.
 /// The work is done in small steps between writes. After a crash at any step, recovery finds every live body.
 /// </summary>
 /// <param name="drawId">Returns a new random file id with each call.</param>
@@ -15,7 +16,7 @@ public sealed class LogCompaction(
     IFileSystem files, WriteAheadLog log, BodyStore bodies, WalOptions sizes, Func<ulong> drawId)
     : IDisposable
 {
-    /// <summary>The size of a copy without its parts: the header page and the final sync mark.</summary>
+    /// <summary>The overhead of a copied body file in bytes: the header page and the final sync mark.</summary>
     private const int CopyOverheadBytes = Page.Bytes + RecordHeader.Size;
 
     private IEnumerator<int>? _steps;
@@ -24,10 +25,10 @@ public sealed class LogCompaction(
     /// <summary>Whether a compaction is in progress.</summary>
     public bool IsRunning => _steps is not null;
 
-    /// <summary>The body bytes that were copied since startup.</summary>
+    /// <summary>The number of body bytes that were copied since startup.</summary>
     public long CopiedBytes { get; private set; }
 
-    /// <summary>The total size of the files that were deleted without copying since startup, in bytes.</summary>
+    /// <summary>The total size in bytes of the files that were deleted since startup because they had no live bodies.</summary>
     public long FreedBytes { get; private set; }
 
     /// <summary>Begins a compaction. An unfinished compaction is cancelled.</summary>
@@ -145,7 +146,7 @@ public sealed class LogCompaction(
             bool isWorthwhile = last > at || liveBytes + CopyOverheadBytes < first.Bytes / 2;
             if (!isWorthwhile)
             {
-                // Counts as a step, because searching the list of live bodies takes time too.
+                // End the step although nothing was written, because searching the list of live bodies takes time too.
                 yield return 0;
                 continue;
             }
@@ -170,7 +171,7 @@ public sealed class LogCompaction(
     /// </summary>
     private IEnumerable<bool> Copy(LogIndex first, LogIndex last, LiveBodies live, PartReader read, int sourceBytes)
     {
-        // Only an upper bound. The real size of the copy is close to the estimate.
+        // The size in the header of a copy is only an upper bound, and no space is allocated for it. So a generous value is safe.
         int maxBytes = (int)Math.Min(4L * sourceBytes, int.MaxValue);
         if (!TryWrite(() => _writer = new BodyFileWriter(files, maxBytes, drawId(), sizes.WriteAheadBytes)))
         {

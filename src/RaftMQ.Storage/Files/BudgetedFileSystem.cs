@@ -1,9 +1,9 @@
 namespace RaftMQ.Storage.Files;
 
 /// <summary>
-/// A data folder with a size limit. A write beyond the limit fails like a write to a full disk, so that the rest of the program
-/// needs only one mechanism (docs/decisions/0009). The size is calculated once from the file lengths, and then updated with each
-/// change.
+/// A data folder with a size limit, called the budget. A write beyond the limit fails like a write to a full disk, so that the
+/// rest of the program handles both cases in the same way (docs/decisions/0009). The size is calculated once from the file
+/// lengths, and then updated with each change.
 /// </summary>
 public sealed class BudgetedFileSystem : IFileSystem
 {
@@ -12,15 +12,15 @@ public sealed class BudgetedFileSystem : IFileSystem
     private Dictionary<string, TrackedFile>? _trackedFiles;
     private long _snapshotBytes;
 
-    /// <summary>The limit in force. Higher than the budget if the folder exceeded the budget at startup.</summary>
+    /// <summary>The current size limit in bytes. Higher than the budget if the folder exceeded the budget at startup.</summary>
     private long _limit;
 
     /// <summary>Limits the size of a folder.</summary>
     /// <param name="budgetBytes">The limit, or <see cref="long.MaxValue"/> for the whole disk.</param>
     /// <param name="reserveBytes">
-    /// The working space that consuming needs before it can free any space. If the budget was lowered below the current size, the
-    /// folder may still grow by twice this reserve plus two snapshots. So the node can start, and consumers can shrink the
-    /// folder. Publishes are refused in the meantime.
+    /// The extra space that the node needs in order to consume messages: consuming writes log entries before it frees any space.
+    /// If the budget was lowered below the current size, the folder may still grow by twice this reserve plus two snapshots. So
+    /// the node can start, and consumers can shrink the folder. Publishes are refused in the meantime.
     /// </param>
     public BudgetedFileSystem(IFileSystem files, long budgetBytes, long reserveBytes) =>
         (_files, Budget, _reserveBytes) = (files, budgetBytes, reserveBytes);
@@ -53,7 +53,7 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <summary>The working space that consuming and a snapshot need before they can free any space.</summary>
+    /// <summary>The working space in bytes: the space that consuming and a snapshot use before they can free any space.</summary>
     private long NeededBytes => _reserveBytes + _snapshotBytes;
 
     private Dictionary<string, TrackedFile> TrackedFiles => _trackedFiles ??= TrackFiles();
@@ -134,7 +134,7 @@ public sealed class BudgetedFileSystem : IFileSystem
 
     private Dictionary<string, TrackedFile> TrackFiles()
     {
-        // If the disk failed during an earlier calculation, start again.
+        // Reset the size, because a disk error may have interrupted an earlier calculation.
         UsedBytes = 0;
         var trackedFiles = new Dictionary<string, TrackedFile>(StringComparer.Ordinal);
         foreach (string name in _files.List())
@@ -204,8 +204,8 @@ public sealed class BudgetedFileSystem : IFileSystem
         public long Bytes { get; set; }
 
         /// <summary>
-        /// Whether the file counts against the budget. Deleted files do not count. Files that were set aside do not count either,
-        /// because they stay on the disk until the node has recovered.
+        /// Whether the file counts against the budget. False for deleted files. Also false for files that were set aside, because
+        /// those files cannot be deleted until the node has recovered.
         /// </summary>
         public bool Counts { get; set; } = !DataFolder.IsOutsideBudget(name);
     }

@@ -13,13 +13,17 @@ public interface IFileSystem
     /// <summary>The free space in bytes. Not guaranteed, because other programs may use the space first.</summary>
     long FreeBytes { get; }
 
-    /// <summary>The size limit of the folder in bytes, or null unless the limit is stricter than the free disk space.</summary>
+    /// <summary>
+    /// The size limit of the folder in bytes, if the limit leaves less free space than the disk has. Otherwise null.
+    /// </summary>
     long? BudgetInForce => null;
 
     /// <summary>The free space on the disk in bytes, ignoring the size limit of the folder.</summary>
     long FreeBytesOfDisk => FreeBytes;
 
-    /// <summary>The free space in bytes, including the reserve of a folder that exceeds its limit.</summary>
+    /// <summary>
+    /// The free space in bytes, including the extra space by which a folder that already exceeds its size limit may still grow.
+    /// </summary>
     long FreeBytesWithReserve => FreeBytes;
 
     /// <summary>
@@ -63,8 +67,8 @@ public interface IFileSystem
 }
 
 /// <summary>
-/// An open file. Offsets and lengths are in bytes. Errors are reported as
-/// <see cref="IOException"/>, a full disk as <see cref="DiskFullException"/>.
+/// An open file. Offsets and lengths are in bytes. Errors throw an <see cref="IOException"/>. A full disk throws a
+/// <see cref="DiskFullException"/>.
 /// </summary>
 public interface IFile : IDisposable
 {

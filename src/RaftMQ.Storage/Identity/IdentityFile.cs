@@ -15,14 +15,14 @@ public readonly record struct ServerIdentity(ClusterId Cluster, ServerId Server)
 {
     /// <summary>
     /// The only cluster that an uninitialised node may join, if set. This is the cluster that the node was told to join, or the
-    /// cluster of its damaged folder that was set aside. A node with this value never creates a cluster. Otherwise nodes that
-    /// lost their data could form a new cluster without the entries that they had acknowledged.
+    /// cluster of its damaged folder that was set aside. If this property is set, the node never creates a cluster. Otherwise
+    /// nodes that lost their data could form a new cluster without the entries that they had acknowledged.
     /// </summary>
     public ClusterId Joins { get; init; }
 
     /// <summary>
-    /// Returns why a log does not belong to this identity, or null. If the log has a cluster and the identity has none, a start
-    /// was interrupted; that is not an error.
+    /// Returns why a log does not belong to this identity, or null if it does. It is not an error if the log has a cluster id and
+    /// the identity has none: that only means that an earlier start was interrupted.
     /// </summary>
     /// <param name="log">The cluster in the first entry of the log, or none.</param>
     public string? ValidateLog(ClusterId log) =>
@@ -48,7 +48,9 @@ public static class IdentityFile
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQID"u8;
 
-    /// <summary>Reads the identity. Returns null if the folder was never used, and so has no log either.</summary>
+    /// <summary>
+    /// Reads the identity. Returns null if the folder was never used: it has neither an identity file nor a log.
+    /// </summary>
     /// <exception cref="StorageDamagedException">The file is damaged, or there is a log without an identity.</exception>
     /// <exception cref="StorageRefusedException">The file has a newer format.</exception>
     public static ServerIdentity? Read(IFileSystem files)

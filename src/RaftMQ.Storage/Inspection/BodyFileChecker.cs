@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Inspection;
 /// </summary>
 /// <param name="first">The first entry of the range in the file's name.</param>
 /// <param name="last">The last entry of the range.</param>
-/// <param name="isCopy">Whether the file is a copy.</param>
+/// <param name="isCopy">Whether the file is a copy of parts of entries, and not a former segment.</param>
 internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy)
 {
     private LogIndex _last = first.Previous;
@@ -17,16 +17,20 @@ internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy
     private bool _isPositionUnknown;
     private bool _isMarked;
 
-    /// <summary>The number of entries of which the file contains at least a part.</summary>
+    /// <summary>The number of entries that the file contains, completely or in part.</summary>
     public long Entries { get; private set; }
 
-    /// <summary>What is wrong if the file ends here, or null.</summary>
+    /// <summary>
+    /// The error to report if the file has no more records, or null if the file may end after the records added so far.
+    /// </summary>
     public string? EndError =>
         isCopy && !_isMarked ? "the file is incomplete: the mark at its end is missing"
         : isCopy || _isPositionUnknown || _last == last ? null
         : $"the file ends with entry {_last}, but by its name it should end with entry {last}";
 
-    /// <summary>Call this after missing records: the next record need not follow the previous record.</summary>
+    /// <summary>
+    /// Call this after damaged or missing records were skipped. The next record then need not follow the previous record.
+    /// </summary>
     public void MarkPositionUnknown() => _isPositionUnknown = true;
 
     /// <summary>Adds a complete record.</summary>

@@ -165,8 +165,8 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     }
 
     /// <summary>
-    /// Returns what is wrong with the file length, or null. A copy must end with its last record. A former segment continues with
-    /// zeros.
+    /// Returns an error if the file length is wrong, otherwise null. A copy must end with its last record. A former segment may
+    /// be longer, because zeros follow its last record.
     /// </summary>
     private static string? ValidateLength(in BodyFileHead head, int end) =>
         IsCopy(head.Header!.Value) && head.Bytes != end ? $"the file has {head.Bytes} bytes, and its records end here" : null;
@@ -183,6 +183,6 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     /// <summary>A file, as its name and header describe it.</summary>
     /// <param name="Bytes">The length of the file.</param>
     /// <param name="Header">Null if the header is damaged.</param>
-    /// <param name="Flaw">What is wrong with the header.</param>
+    /// <param name="Flaw">The error in the header, or null.</param>
     private readonly record struct BodyFileHead(NamedBodies Named, long Bytes, SegmentHeader? Header, string? Flaw);
 }

@@ -6,8 +6,8 @@ namespace RaftMQ.Storage.Inspection;
 internal static class ConfigurationReader
 {
     /// <summary>
-    /// Returns why the configuration in an entry is invalid, or null. The bytes are exactly as they were written, so an error
-    /// here is not disk damage.
+    /// Returns why the configuration in an entry is invalid, or null. The checksums have already shown that the bytes are exactly
+    /// as they were written, so an error here is not disk damage.
     /// </summary>
     public static string? Validate(LogIndex index, EntryKind kind, ReadOnlyMemory<byte> payload)
     {
@@ -25,7 +25,9 @@ internal static class ConfigurationReader
     public static Membership MembersOf(EntryKind kind, ReadOnlyMemory<byte> payload) =>
         kind == EntryKind.Bootstrap ? BootstrapEntry.Decode(payload).Members : Membership.Decode(payload.Span, out _);
 
-    /// <summary>Returns the cluster whose first entry is in the log, or none.</summary>
+    /// <summary>
+    /// Returns the cluster id from the bootstrap entry, or none if the list does not begin with a bootstrap entry.
+    /// </summary>
     public static ClusterId ClusterOf(IReadOnlyList<LogEntry> configurations) =>
         configurations is [{ Kind: EntryKind.Bootstrap } bootstrap, ..]
             ? BootstrapEntry.Decode(bootstrap.Payload).Cluster

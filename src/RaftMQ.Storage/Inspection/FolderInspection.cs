@@ -8,12 +8,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// The contents of a stopped node's data folder, and all damage in the folder. The inspection changes nothing. To support a new
-/// kind of file, add a property here and a line in <see cref="Run"/>.
+/// The result of inspecting a stopped node's data folder: its contents and all damage. The inspection changes nothing. To support
+/// a new kind of file, add a property here and a line in <see cref="Run"/>.
 /// </summary>
 public sealed record FolderInspection
 {
-    /// <summary>Cluster, node and incarnation. Null if they cannot be read, or were not read.</summary>
+    /// <summary>
+    /// The cluster, node and incarnation of the folder. Null if the identity file cannot be read, or was not inspected.
+    /// </summary>
     public ServerIdentity? Identity { get; private init; }
 
     /// <summary>
@@ -37,7 +39,7 @@ public sealed record FolderInspection
     /// <summary>The segments of the log in order.</summary>
     public IReadOnlyList<InspectedSegment> Segments { get; private init; } = [];
 
-    /// <summary>The content of the log.</summary>
+    /// <summary>A summary of the log.</summary>
     public InspectedLog Log { get; private init; } = new() { IsWhole = true };
 
     /// <summary>The snapshots, oldest first.</summary>
@@ -49,12 +51,12 @@ public sealed record FolderInspection
     /// <summary>All other files.</summary>
     public IReadOnlyList<InspectedFile> OtherFiles { get; private init; } = [];
 
-    /// <summary>Everything that is damaged: first the identity, then log, snapshots and body files.</summary>
+    /// <summary>All problems that were found, in this order: identity, log, snapshots, body files.</summary>
     public IReadOnlyList<Finding> Findings { get; private init; } = [];
 
     /// <summary>
-    /// Whether a node can start with this folder and finds all data that it needs. An incomplete write at the end of the log does
-    /// not count as damage. Neither does a damaged file that is ignored at startup.
+    /// Whether a node can start with this folder and finds all data that it needs. An incomplete write at the end of the log is
+    /// allowed. A damaged file that the node ignores at startup is allowed too.
     /// </summary>
     public bool IsSound => Findings.All(finding => finding.Kind != FindingKind.Damage);
 
@@ -99,8 +101,7 @@ public sealed record FolderInspection
         var findings = new List<Finding>();
         ServerIdentity? identity = ReadIdentity(files, findings);
 
-        // Read all headers first, so that a newer format is noticed before the visitor gets any
-        // record.
+        // Read all headers first, so that a newer format is noticed before the visitor gets any record.
         var reading = new ReadingProgress(progress);
         var snapshots = new SnapshotInspection(files);
         var log = new LogInspection(files, options, visitor, reading);
@@ -116,8 +117,9 @@ public sealed record FolderInspection
             snapshots.CompareWith(log.Journal);
         }
 
-        // The cluster id is in the first entry. In a damaged log, that entry may come after the damage. If the first segments
-        // were deleted, the entry is in a snapshot or is lost.
+        // The cluster id is in the bootstrap entry, which may not have been found. In a damaged log, the entry may come after the
+        // damage. If the first segments were deleted, the entry is in a snapshot or is lost. Compare the identity with the log
+        // only if the cluster is known.
         bool isClusterKnown = found.Cluster.IsSet || (found.IsWhole && !(log.HasDeletedSegments && snapshots.Oldest is null));
         if (isClusterKnown && identity?.ValidateLog(found.Cluster) is { } error)
         {

@@ -11,7 +11,7 @@ public enum BodyFileKind
     /// <summary>A former log segment that was renamed.</summary>
     Segment,
 
-    /// <summary>Entries that were copied from segments or other body files.</summary>
+    /// <summary>A file with parts of entries that were copied from segments or other body files.</summary>
     Copy,
 }
 
@@ -40,8 +40,8 @@ public sealed record InspectedBodyFile
     public bool IsSound { get; init; }
 
     /// <summary>
-    /// The file whose range contains this file's range and that has replaced this file; null if this file is valid. The next
-    /// start deletes a replaced file.
+    /// The name of the file that has replaced this file, because its range contains this file's range. Null if this file is
+    /// valid. The next start deletes a replaced file.
     /// </summary>
     public string? Within { get; init; }
 }

@@ -6,7 +6,7 @@ public enum FileUse
     /// <summary>A spare segment, deleted at the next start.</summary>
     Spare,
 
-    /// <summary>The file that reserves space for a full disk, deleted at the next start.</summary>
+    /// <summary>The file that reserves space for use when the disk is full. It is deleted at the next start.</summary>
     Reserve,
 
     /// <summary>An unfinished file, deleted at the next start.</summary>

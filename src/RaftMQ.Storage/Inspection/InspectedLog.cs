@@ -12,8 +12,8 @@ public sealed record InspectedLog
     public HardState HardState { get; init; }
 
     /// <summary>
-    /// The index before the first entry of the log. Zero if the log begins with entry 1; otherwise a deleted entry that a
-    /// snapshot covers. An empty log continues after this index.
+    /// The index before the first entry of the log. Zero if the log begins with entry 1; otherwise the index of a deleted entry
+    /// that a snapshot covers. If the log is empty, its next entry follows this index.
     /// </summary>
     public LogIndex BeginsAfter { get; init; }
 
@@ -37,7 +37,7 @@ public sealed record InspectedLog
     /// <summary>The index of <see cref="Membership"/>, or zero.</summary>
     public LogIndex MembershipIndex { get; init; }
 
-    /// <summary>The entries that were written, including those that were truncated later.</summary>
+    /// <summary>The number of entries that were written, by kind. Includes entries that were truncated later.</summary>
     public EntryCounts Written { get; init; }
 
     /// <summary>The number of truncations.</summary>
@@ -47,7 +47,7 @@ public sealed record InspectedLog
     public ulong TruncatedEntries { get; init; }
 
     /// <summary>
-    /// Whether the last record is a sync mark: the log was idle when the node ended, and everything was durable.
+    /// Whether the last record is a sync mark. If so, the log was idle when the node stopped, and all records were durable.
     /// </summary>
     public bool EndsWithMark { get; init; }
 

@@ -17,7 +17,7 @@ public sealed record InspectedSegment
     /// <summary>The length of the file.</summary>
     public long FileBytes { get; init; }
 
-    /// <summary>The end of the last complete record.</summary>
+    /// <summary>The offset of the first byte after the last complete record.</summary>
     public int UsedBytes { get; init; }
 
     /// <summary>The number of complete records of all types.</summary>

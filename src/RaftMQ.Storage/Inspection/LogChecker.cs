@@ -31,11 +31,13 @@ internal sealed class LogChecker(int indexIntervalBytes)
         _journal.MarkPositionUnknown();
     }
 
-    /// <summary>Call this after missing records: the next record need not follow the previous record.</summary>
+    /// <summary>
+    /// Call this after damaged or missing records were skipped. The next record then need not follow the previous record.
+    /// </summary>
     public void MarkPositionUnknown() => (_isBroken, _isPositionUnknown, _isTermUnknown) = (true, true, true);
 
     /// <summary>Adds a complete record.</summary>
-    /// <returns>What is wrong with the record, or null.</returns>
+    /// <returns>The error in the record, or null.</returns>
     public string? Add(in RecordHeader record, ReadOnlySpan<byte> payload)
     {
         if (_isPositionUnknown)
@@ -65,9 +67,9 @@ internal sealed class LogChecker(int indexIntervalBytes)
         return error;
     }
 
-    /// <summary>Checks whether the log continues after a snapshot.</summary>
+    /// <summary>Checks that no entries are missing between the oldest snapshot and the beginning of the log.</summary>
     /// <param name="oldest">The oldest snapshot that a node would use at startup, or null if there is none.</param>
-    /// <returns>What is missing before the log, or null.</returns>
+    /// <returns>A description of the missing entries, or null.</returns>
     public string? StartAfter(SnapshotMetadata? oldest)
     {
         // A damaged log is not checked: a truncation after the damage may show where the log really begins.
@@ -139,7 +141,8 @@ internal sealed class LogChecker(int indexIntervalBytes)
     }
 
     /// <summary>
-    /// Counts truncated entries. Entries before the beginning of this log are skipped, because they were not counted as written.
+    /// Counts a truncation and the entries that it removes. Entries before the beginning of this log are not counted as
+    /// truncated, because they were not counted as written.
     /// </summary>
     private void CountTruncated(LogIndex from)
     {
@@ -158,7 +161,7 @@ internal sealed class LogChecker(int indexIntervalBytes)
         _written = _written.With(kind, payload.Length);
     }
 
-    /// <summary>After lost records, the first entry or truncation shows the position in the log.</summary>
+    /// <summary>Finds the position in the log again after lost records, from the index of the next entry or truncation.</summary>
     private void FindPosition(in RecordHeader record)
     {
         if (record.Type is RecordType.Entry or RecordType.Truncation && record.Index > 0)
@@ -179,8 +182,8 @@ internal sealed class LogChecker(int indexIntervalBytes)
                 _last = _journal.Last;
                 break;
             case RecordType.Truncation when record.Index > 0:
-                // The new last entry may come before the damage, so its term is unknown. Terms are compared again from the next
-                // entry on.
+                // The entry that is last after the truncation may lie before the damage, so its term is unknown. Use term zero,
+                // so that the next entry may have any term.
                 _last = new LogPosition(new LogIndex(record.Index - 1), Term.Zero);
                 break;
             case RecordType.HardState:

@@ -224,8 +224,8 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
             return SegmentRules.ValidateEnd(reader, header, next.Value.Header!.Value.Previous);
         }
 
-        // No next header states where this segment ends. Only the last segment may end with an incomplete write, so any data
-        // after the records is damage.
+        // The header of the next segment normally states where this segment ends, but that header is missing or damaged. Only the
+        // last segment may end with an incomplete write, so any data after the records is damage.
         return reader.End == Page.Bytes || reader.HasDataAfterEnd ? new Flaw(reader.End, "invalid data follows") : null;
     }
 
@@ -258,7 +258,7 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
     /// <param name="Bytes">The length of the file.</param>
     /// <param name="Header">Null if the header is damaged.</param>
     /// <param name="IsNext">Whether the segment follows the previous segment without a gap.</param>
-    /// <param name="Flaws">What is wrong with the name and header.</param>
+    /// <param name="Flaws">The errors in the name and the header.</param>
     private readonly record struct SegmentFile(
         string Name, ulong Sequence, long Bytes, SegmentHeader? Header, bool IsNext, List<Flaw> Flaws);
 }

@@ -6,8 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>
-/// Checks a body file. A copy must end with a sync mark, and a former segment with the last entry of its range. Only zeros may
-/// follow.
+/// Checks a body file. A copy must end with a sync mark. A former segment must end with the last entry of its range. Only zeros
+/// may follow the last record.
 /// </summary>
 internal sealed class BodyCheck(BodyStore bodies, BodyFile file, int windowBytes, ReadBuffer buffer)
     : RecordsCheck(file.Name, windowBytes, buffer)

@@ -11,11 +11,11 @@ internal abstract class FileCheck(string name)
     /// <summary>Whether the file still exists and has not been replaced.</summary>
     public abstract bool Exists { get; }
 
-    /// <summary>Reads the next part.</summary>
+    /// <summary>Reads and checks the next part of the file.</summary>
     /// <param name="file">The open file.</param>
     /// <param name="bytes">The approximate number of bytes to read.</param>
     /// <param name="read">The number of bytes that were read.</param>
-    /// <param name="flaw">What is damaged, or null.</param>
+    /// <param name="flaw">The damage that was found, or null.</param>
     /// <returns>Whether there is more to read.</returns>
     public abstract bool Read(IFile file, int bytes, out int read, out Flaw? flaw);
 }
@@ -36,12 +36,12 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
     /// <summary>The index of the last entry that was read.</summary>
     protected ulong LastIndex { get; private set; }
 
-    /// <summary>Returns what is wrong with the header, or null.</summary>
+    /// <summary>Returns the error in the header, or null.</summary>
     protected abstract Flaw? ValidateHeader(in SegmentHeader header);
 
     /// <summary>Checks that the file really ends after the last valid record.</summary>
     /// <param name="reader">The reader that found no more records.</param>
-    /// <param name="zerosFollow">Whether the rest of the file must be zero.</param>
+    /// <param name="zerosFollow">Whether the caller must check that the rest of the file contains only zeros.</param>
     protected abstract Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, out bool zerosFollow);
 
     public override bool Read(IFile file, int bytes, out int read, out Flaw? flaw)

@@ -26,7 +26,8 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Reads about <paramref name="bytes"/> bytes. A record is always read whole, so the steps after a large record read less.
+    /// Reads and checks about <paramref name="bytes"/> bytes. A record is always read whole. If a large record exceeds the
+    /// amount, the next steps read less to compensate.
     /// </summary>
     /// <returns>Whether the pass is complete. If so, the next step begins a new pass.</returns>
     /// <exception cref="StorageDamagedException">Data has changed or cannot be read.</exception>
@@ -101,8 +102,8 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
         }
         catch (IOException e)
         {
-            // Unreadable sectors count as damage too. If the whole disk has failed, recording the damage fails as well, and the
-            // node then reports a failed disk.
+            // Unreadable sectors count as damage too. If the whole disk has failed, the caller's attempt to record the damage
+            // also fails, and the node then reports a failed disk.
             throw new StorageDamagedException($"{files.Description}: {check.Name} can no longer be read: {e.Message}");
         }
     }

@@ -2,7 +2,9 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Storage.Snapshots;
 
-/// <summary>A snapshot that is being written. Each step is durable when it returns.</summary>
+/// <summary>
+/// A snapshot that is being written in steps. Each call of <see cref="Step"/> syncs the bytes that it has written.
+/// </summary>
 internal sealed class PendingSnapshot(IFileSystem files, SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks)
     : IDisposable
 {

@@ -5,8 +5,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>
-/// Writes a snapshot in small steps, so that a sync of the log never waits long. The file has a temporary name until it is
-/// complete, and becomes valid with the rename.
+/// Writes a snapshot in small steps, so that the snapshot never delays a sync of the log for long. The file has a temporary name
+/// until it is complete, and becomes valid when it is renamed.
 /// </summary>
 internal sealed class SnapshotFileWriter : IDisposable
 {

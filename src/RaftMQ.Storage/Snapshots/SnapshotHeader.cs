@@ -15,7 +15,9 @@ internal static class SnapshotHeader
     /// <summary>The size of the fixed part of the header, which contains the length of the whole header.</summary>
     public const int FixedBytes = 56;
 
-    /// <summary>The largest size of a header: much more than two configurations with the longest addresses need.</summary>
+    /// <summary>
+    /// The maximum size of a header in bytes. Two configurations with the longest possible addresses need much less.
+    /// </summary>
     public const int MaxBytes = 64 * 1024;
 
     private const int EntryBytes = 32;

@@ -11,6 +11,6 @@ namespace RaftMQ.Storage.Snapshots;
 /// </param>
 public sealed record SnapshotMetadata(LogPosition Last, LogTime Time, ulong StateHash, IReadOnlyList<LogEntry> Configurations)
 {
-    /// <summary>The largest number of <see cref="Configurations"/>.</summary>
+    /// <summary>The maximum number of <see cref="Configurations"/>.</summary>
     public const int MaxConfigurations = 2;
 }

@@ -7,7 +7,7 @@ namespace RaftMQ.Storage.Snapshots;
 /// </summary>
 internal static class SnapshotName
 {
-    /// <summary>The name of an unfinished snapshot, which is deleted at startup.</summary>
+    /// <summary>The name of a snapshot while it is being written. A file with this name is deleted at startup.</summary>
     public const string Temporary = "snapshot.tmp";
 
     private const string Ending = ".snapshot";

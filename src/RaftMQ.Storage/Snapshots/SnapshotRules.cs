@@ -7,8 +7,8 @@ namespace RaftMQ.Storage.Snapshots;
 internal static class SnapshotRules
 {
     /// <summary>
-    /// Returns what is missing at the beginning of a log, or null. The oldest snapshot must cover all entries before the first
-    /// entry of the log.
+    /// Returns an error if entries are missing before the beginning of a log, otherwise null. The oldest snapshot must cover all
+    /// entries before the first entry of the log.
     /// </summary>
     /// <param name="log">The log, before <see cref="Journal.StartAfter"/> was called for the oldest snapshot.</param>
     /// <param name="oldest">The oldest complete snapshot, or null if there is none.</param>

@@ -27,15 +27,16 @@ public sealed class SnapshotStore : IDisposable
 
     /// <summary>
     /// The index up to which the log may be compacted: the last entry of the oldest snapshot. Zero while there is only one
-    /// snapshot, because the log is the fallback if that snapshot is damaged. <see cref="IsAlone"/> gives up this fallback.
+    /// snapshot, because the node needs the whole log if that snapshot is damaged. If <see cref="IsAlone"/> is true, the log may
+    /// be compacted even with only one snapshot.
     /// </summary>
     public LogIndex ReleasableUpTo => _complete.Count >= Kept || IsAlone ? _complete[0].Metadata.Last.Index : LogIndex.Zero;
 
     private int NewestKept => IsAlone ? 1 : Kept;
 
     /// <summary>
-    /// Whether only the newest snapshot is kept, because space is short. Applies until the next snapshot is written. At startup,
-    /// the caller sets this flag if the log alone can no longer restore the whole state.
+    /// Whether only the newest snapshot is kept, because disk space is short. The flag applies until the next snapshot is
+    /// written. At startup, the caller sets this flag if the state can no longer be restored from the log without a snapshot.
     /// </summary>
     public bool IsAlone { get; set; }
 

@@ -1,8 +1,8 @@
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Splits the stream of a snapshot into its frames. The stream arrives in pieces of any size. At
-/// most one frame and one piece are in memory.
+/// Splits the stream of a snapshot into its frames. The stream arrives in pieces of any size. At most one frame and one piece are
+/// in memory.
 /// </summary>
 /// <param name="receive">Called for each frame in order, after the frame's checksum was verified.</param>
 internal sealed class FrameParser(FrameParser.Receiver receive)

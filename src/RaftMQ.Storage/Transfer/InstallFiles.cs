@@ -10,22 +10,23 @@ namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
 /// Replaces the log, the snapshots and the bodies with a snapshot from another node (§7). The new files first have temporary
-/// names. The commit point is a marker file, created with one rename, which names the first segment of the new log. Then the old
-/// files are deleted and the new files are renamed. After a crash, the next start finishes these steps.
+/// names. The installation is committed by creating a marker file with one atomic rename. The marker contains the sequence number
+/// of the first segment of the new log. Then the old files are deleted and the new files are renamed. After a crash, the next
+/// start finishes these steps.
 /// </summary>
 internal static class InstallFiles
 {
-    /// <summary>The file with the complete state.</summary>
+    /// <summary>The name of the received snapshot file, from when it is complete until it is installed.</summary>
     public const string State = "install.state";
 
-    /// <summary>The first segment of the new log.</summary>
+    /// <summary>The name of the first segment of the new log until it is installed.</summary>
     public const string Segment = "install.segment";
 
     public const string UnfinishedState = "install.state.tmp";
 
     public const string UnfinishedBodies = "install.bodies.tmp";
 
-    /// <summary>The marker file. If the marker exists, the new files are valid.</summary>
+    /// <summary>The name of the marker file. If the marker exists, the new files are valid.</summary>
     public const string Mark = "install";
     private const string UnfinishedMark = "install.mark.tmp";
     /// <summary>The prefix of all file names of an installation, except the marker.</summary>
@@ -34,7 +35,7 @@ internal static class InstallFiles
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQIN"u8;
 
-    /// <summary>Returns the name of a complete body file.</summary>
+    /// <summary>Returns the name that a completely received body file has until it is installed.</summary>
     public static string BodiesOf(LogIndex first, LogIndex last) => Prefix + BodyFileName.Of(first, last);
 
     /// <summary>Writes the marker under a temporary name, so that the marker has no effect yet.</summary>
@@ -63,8 +64,8 @@ internal static class InstallFiles
     }
 
     /// <summary>
-    /// Completes an installation that a crash interrupted, or deletes the files of an incomplete
-    /// transfer. Must be called before the rest of the folder is read.
+    /// Completes an installation that a crash interrupted, or deletes the files of an incomplete transfer. Must be called before
+    /// the rest of the folder is read.
     /// </summary>
     /// <exception cref="StorageDamagedException">The marker is damaged.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
@@ -101,12 +102,13 @@ internal static class InstallFiles
     }
 
     /// <summary>
-    /// Deletes the old files, renames the new files, and deletes the marker. The old segments are the last old files to be
-    /// deleted. So while an old segment exists, all snapshots and body files are old; after that, all are new.
+    /// Deletes the old files, renames the new files, and deletes the marker. The old segments are deleted after all other old
+    /// files, and before the new snapshot and body files are renamed. This order makes the method safe to repeat after a crash:
+    /// while an old segment exists, all snapshots and body files are old. When no old segment is left, all are new.
     /// </summary>
     public static void Finish(IFileSystem files)
     {
-        // If the process exited right after the rename, the marker may not be durable yet.
+        // If the process exited right after it renamed the marker, the marker may not be durable yet.
         files.SyncFolder();
         (ulong firstSegment, LogIndex snapshot) = ReadMark(files);
         if (files.List().Contains(Segment))

@@ -13,7 +13,7 @@ public static class SnapshotFrames
     private const int BytesPerRead = 1024 * 1024;
 
     /// <summary>Returns the frames in order: header, state, bodies, end.</summary>
-    /// <param name="chunks">The state.</param>
+    /// <param name="chunks">The chunks of the serialised state.</param>
     /// <param name="live">The bodies that the snapshot needs. They must exist until the last frame has been requested.</param>
     /// <param name="read">Reads the bodies.</param>
     public static IEnumerable<byte[]> Of(

@@ -10,8 +10,8 @@ namespace RaftMQ.Storage.Transfer;
 public static class SnapshotInstallation
 {
     /// <summary>
-    /// Completes an installation that a crash interrupted, and deletes the files of an incomplete
-    /// transfer. Must be called before the rest of the folder is read.
+    /// Completes an installation that a crash interrupted, and deletes the files of an incomplete transfer. Must be called before
+    /// the rest of the folder is read.
     /// </summary>
     /// <exception cref="StorageDamagedException">The remaining files are damaged.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>

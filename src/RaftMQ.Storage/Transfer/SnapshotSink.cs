@@ -29,7 +29,9 @@ public sealed class SnapshotSink : IDisposable
 
     /// <summary>Creates an empty sink, and deletes the files of an earlier transfer.</summary>
     /// <param name="drawId">Returns a new random file id with each call.</param>
-    /// <param name="relabel">Changes the metadata of the snapshot; null to keep it.</param>
+    /// <param name="relabel">
+    /// Returns the metadata to store instead of the received metadata; null to store the received metadata.
+    /// </param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public SnapshotSink(
         IFileSystem files, WalOptions sizes, Func<ulong> drawId, Func<SnapshotMetadata, SnapshotMetadata>? relabel = null)
@@ -44,7 +46,7 @@ public sealed class SnapshotSink : IDisposable
     /// <summary>Whether the snapshot is complete, valid and durable.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The bodies that were received.</summary>
+    /// <summary>The parts of entries whose bodies were received.</summary>
     public LiveBodies Bodies { get; } = new();
 
     /// <summary>The metadata of the snapshot. Null until the first frame has arrived.</summary>
@@ -165,8 +167,8 @@ public sealed class SnapshotSink : IDisposable
             FinishBodies();
         }
 
-        // One entry may be nearly as large as a whole file, and all parts of an entry must be in the same file. The limit also
-        // leaves space for the padding of write units.
+        // Allow a file to exceed its usual size. One entry may be nearly as large as a whole file, and all parts of an entry must
+        // be in the same file. The limit also leaves space for the padding of write units.
         int maxBytes = (int)Math.Min(8L * _bodyFileBytes, int.MaxValue);
         _bodies ??= new BodyFileWriter(_files, maxBytes, _drawId(), _writeAheadBytes, InstallFiles.UnfinishedBodies);
         _bodies.Add(part, content);

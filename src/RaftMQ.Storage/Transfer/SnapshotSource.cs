@@ -38,12 +38,12 @@ public sealed class SnapshotSource : IDisposable
 
     /// <summary>Returns the piece that starts at an offset.</summary>
     /// <param name="offset">
-    /// One of: the end of the latest piece, the start of the latest piece (to repeat that piece), or 0.
+    /// The offset in the stream. Must be the end of the latest piece, the start of the latest piece (to repeat that piece), or 0.
     /// </param>
-    /// <param name="maxBytes">The largest size of the piece; at least 1.</param>
+    /// <param name="maxBytes">The maximum size of the piece in bytes; at least 1.</param>
     /// <param name="data">The bytes, as a new array.</param>
     /// <param name="isLast">Whether this is the end of the stream.</param>
-    /// <returns>False for any other offset.</returns>
+    /// <returns>False if <paramref name="offset"/> is not one of the allowed offsets.</returns>
     /// <exception cref="StorageDamagedException">The data on the disk has changed.</exception>
     /// <exception cref="StorageFailedException">The disk could not be read.</exception>
     public bool TryRead(long offset, int maxBytes, out ReadOnlyMemory<byte> data, out bool isLast)

@@ -31,7 +31,9 @@ internal static class TransferFrame
     /// <summary>The size of the header of a frame.</summary>
     public const int HeaderBytes = 9;
 
-    /// <summary>The largest payload of a frame: a whole log entry.</summary>
+    /// <summary>
+    /// The maximum size of the payload of a frame in bytes: enough for an entry part that contains a whole log entry.
+    /// </summary>
     public const int MaxPayloadBytes = LogEntry.MaxPayloadBytes + EntryPartHeaderBytes;
 
     /// <summary>The size of the index and offset fields that precede the bytes of an entry part.</summary>

@@ -20,6 +20,8 @@ public readonly record struct EntryPart(LogIndex Entry, int Offset, int Length)
 
 /// <summary>Reads parts of entries from the log or from body files.</summary>
 /// <param name="wanted">The parts, ascending by entry and offset.</param>
-/// <param name="into">Receives the bytes of the parts, in the same order. May receive only the first parts.</param>
-/// <param name="maxBytes">Reading stops after about this many bytes from the disk. At least one part is read.</param>
+/// <param name="into">
+/// Receives the bytes of the parts, in the same order. If the limit is reached, the remaining parts are not read.
+/// </param>
+/// <param name="maxBytes">The approximate maximum number of bytes to read from the disk. At least one part is read.</param>
 public delegate void PartReader(IReadOnlyList<EntryPart> wanted, List<ReadOnlyMemory<byte>> into, int maxBytes);

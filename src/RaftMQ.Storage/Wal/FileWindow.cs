@@ -27,7 +27,8 @@ internal sealed class FileWindow(IFile file, int length, int windowBytes, ReadBu
     }
 
     /// <summary>
-    /// Returns the record-aligned offset of the next non-zero byte, or <see cref="Length"/> if only zeros follow.
+    /// Returns the offset of the next non-zero byte, rounded down to the alignment of records. Returns <see cref="Length"/> if
+    /// only zeros follow.
     /// </summary>
     public int SkipZeros(int offset)
     {
@@ -60,8 +61,7 @@ internal sealed class FileWindow(IFile file, int length, int windowBytes, ReadBu
         _start = offset;
         _count = file.Read(offset, _buffer.AsSpan(0, wanted));
 
-        // A file that is shorter than its header says is read as if zeros followed. Zeros are never
-        // a valid record.
+        // A file that is shorter than its header says is read as if zeros followed. Zeros are never a valid record.
         _buffer.AsSpan(_count, wanted - _count).Clear();
         _count = wanted;
     }

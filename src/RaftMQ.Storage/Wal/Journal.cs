@@ -30,7 +30,7 @@ internal sealed class Journal(int indexIntervalBytes)
 
     public IReadOnlyList<LogEntry> Configurations => _configurations;
 
-    /// <summary>Whether the index of the next entry is known.</summary>
+    /// <summary>Whether the position of the log, which is the index of the next entry, is known.</summary>
     public bool IsPositionKnown { get; private set; } = true;
 
     /// <summary>
@@ -38,7 +38,9 @@ internal sealed class Journal(int indexIntervalBytes)
     /// </summary>
     public void MarkPositionUnknown() => IsPositionKnown = false;
 
-    /// <summary>If the position is still unknown, sets it: the log is empty and the next entry follows this index.</summary>
+    /// <summary>
+    /// If the position is still unknown, sets the position to that of an empty log whose next entry follows this index.
+    /// </summary>
     public void StartAfter(LogIndex index)
     {
         if (!IsPositionKnown)
@@ -87,8 +89,9 @@ internal sealed class Journal(int indexIntervalBytes)
 
     /// <summary>Applies a truncation.</summary>
     /// <param name="index">The first removed entry.</param>
-    /// <param name="segment">The segment that contains the truncation. The removed entries are in
-    /// this segment or in earlier ones.</param>
+    /// <param name="segment">
+    /// The segment that contains the truncation. The removed entries are in this segment or in earlier ones.
+    /// </param>
     public void TruncateFrom(LogIndex index, int segment)
     {
         StartAfter(index.Previous);
@@ -105,8 +108,8 @@ internal sealed class Journal(int indexIntervalBytes)
     }
 
     /// <summary>
-    /// Returns the range of entries in the oldest segment if the log no longer needs that segment. Null if the segment has
-    /// entries after <paramref name="upTo"/> or is the current segment.
+    /// Returns the range of entries in the oldest segment if the log no longer needs that segment. Returns null if the segment
+    /// has entries after <paramref name="upTo"/> or is the current segment.
     /// </summary>
     /// <param name="upTo">The last entry that is no longer needed.</param>
     public (LogIndex First, LogIndex Last)? OldestSegmentUpTo(LogIndex upTo)

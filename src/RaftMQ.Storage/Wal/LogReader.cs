@@ -4,8 +4,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Reads entries from the segments, scanning forward from a point of the sparse index. Truncated entries are recognised by their
-/// term, because index and term together identify an entry.
+/// Reads entries from the segments, scanning forward from a point of the sparse index. The segments may still contain truncated
+/// entries. The reader skips a truncated entry because its term differs from the term that the log now has at that index.
 /// </summary>
 internal sealed class LogReader(IFileSystem files, Journal journal, int windowBytes)
 {
@@ -58,7 +58,9 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
         }
     }
 
-    /// <summary>Reads forward until all parts are found, or until the index allows skipping ahead to the next part.</summary>
+    /// <summary>
+    /// Reads records sequentially. Stops when all parts are found, or when the index has a point that is closer to the next part.
+    /// </summary>
     private void ReadFrom(in IndexPoint from, PartSearch search)
     {
         for (int number = from.Segment; number <= journal.Segments.Last; number++)

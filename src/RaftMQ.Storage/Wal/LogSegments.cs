@@ -10,10 +10,10 @@ internal sealed class LogSegments
 {
     private readonly List<(SegmentHeader Header, bool HasTruncatedEntries)> _segments = [];
 
-    /// <summary>The number of the oldest segment, or <see cref="Last"/> plus one if there is none.</summary>
+    /// <summary>The sequence number of the oldest segment, or <see cref="Last"/> plus one if there is none.</summary>
     public int First { get; private set; } = 1;
 
-    /// <summary>The number of the newest segment.</summary>
+    /// <summary>The sequence number of the newest segment.</summary>
     public int Last => First + _segments.Count - 1;
 
     public SegmentHeader this[int number] => _segments[number - First].Header;

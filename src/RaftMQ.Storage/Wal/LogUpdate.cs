@@ -3,8 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// What a <see cref="LogWriter"/> has written. The <see cref="WriteAheadLog"/> needs these updates to read entries and to delete
-/// old segments. The writer and the log share nothing else, so each may run on its own thread.
+/// A list of the changes that a <see cref="LogWriter"/> has written. The <see cref="WriteAheadLog"/> needs these updates to read
+/// entries and to delete old segments. The writer and the log share nothing else, so each may run on its own thread.
 /// </summary>
 public sealed class LogUpdate
 {
@@ -24,16 +24,17 @@ internal abstract record LogChange;
 internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange
 {
     /// <summary>
-    /// The index of the last entry. The writer advances this index until it hands over the update, which avoids one allocation
-    /// per entry.
+    /// The index of the last entry. The writer increases this index for each further entry until it returns the update. So the
+    /// writer does not allocate one change per entry.
     /// </summary>
     public LogIndex Last { get; set; } = Place.Index;
 }
 
 /// <summary>Entries were removed from the end of the log.</summary>
 /// <param name="From">The first removed entry.</param>
-/// <param name="Segment">The segment that contains the truncation. The removed entries are in this
-/// segment or in earlier ones.</param>
+/// <param name="Segment">
+/// The segment that contains the truncation. The removed entries are in this segment or in earlier ones.
+/// </param>
 internal sealed record EntriesTruncated(LogIndex From, int Segment) : LogChange;
 
 /// <summary>The oldest spare segment became the current segment.</summary>

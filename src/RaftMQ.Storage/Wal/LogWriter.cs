@@ -6,16 +6,17 @@ using RaftMQ.Storage.Transfer;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Appends entries, truncations and hard states to the segments of the log (format in <c>FORMAT.md</c>). Every commit waits for
-/// the writer, so the writer does no other work. The caller appends several writes and makes them durable with one sync. Each new
-/// segment uses a spare segment that the <see cref="WriteAheadLog"/> has prepared.
+/// Appends entries, truncations and hard states to the segments of the log (format in <c>FORMAT.md</c>). The writer does no other
+/// work, because every commit waits for the writer. The caller appends several writes and makes them durable with one sync. Each
+/// new segment uses a spare segment that the <see cref="WriteAheadLog"/> has prepared.
 /// </summary>
 public sealed class LogWriter : IDisposable
 {
     /// <summary>
-    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. That method may use the spare that is reserved
-    /// for the next start, because recovery after a crash first deletes either the new segment or the old log. So a snapshot can
-    /// be installed even on a full disk, and frees space.
+    /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. Unlike other writes, that method may use the
+    /// spare segment that is reserved for the next start. This is safe because recovery after a crash first frees space: it
+    /// deletes either the new segment or the old log. So even a node with a full disk can install a snapshot, which then frees
+    /// space.
     /// </summary>
     public const int SparesForSnapshot = 1;
 
@@ -32,7 +33,7 @@ public sealed class LogWriter : IDisposable
     private bool _hasFailed;
     private bool _hasSyncMark;
 
-    /// <summary>Continues a log.</summary>
+    /// <summary>Creates a writer that appends to a recovered log.</summary>
     /// <param name="drawId">Returns a new random segment id with each call.</param>
     /// <param name="journal">The recovered log.</param>
     /// <param name="segment">The last segment. If null, <see cref="BeginFirstSegment"/> must be called first.</param>
@@ -43,7 +44,8 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// The padding bytes since the log was opened. Padding arises because each write unit begins on a new page.
+    /// The number of padding bytes written since the log was opened. Padding is needed because each write unit (the records of
+    /// one sync) begins on a new page.
     /// </summary>
     public long PaddingBytes { get; private set; }
 
@@ -165,7 +167,7 @@ public sealed class LogWriter : IDisposable
         }
     }
 
-    /// <summary>Returns what was written since the last call.</summary>
+    /// <summary>Returns the changes that were written since the last call.</summary>
     public LogUpdate TakeUpdate()
     {
         LogUpdate update = _update;
@@ -185,7 +187,9 @@ public sealed class LogWriter : IDisposable
     /// valid. <see cref="SparesForSnapshot"/> spare segments must be ready.
     /// </summary>
     /// <param name="metadata">The snapshot. Its file is complete and durable, but still has a temporary name.</param>
-    /// <param name="hardState">The new term and vote, or null. They are lost if a crash leaves the old log in place.</param>
+    /// <param name="hardState">
+    /// The new term and vote, or null to keep the current values. The new values are lost if a crash leaves the old log in place.
+    /// </param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState)
@@ -236,7 +240,8 @@ public sealed class LogWriter : IDisposable
     }
 
     /// <summary>
-    /// Records the position of an entry. Extends the previous change unless the sparse index may need a new point.
+    /// Adds a written entry to the next <see cref="LogUpdate"/>. The previous change is extended to include the entry, unless the
+    /// term has changed or the sparse index may need a new point.
     /// </summary>
     private void Record(in IndexPoint place, Term term)
     {

@@ -2,8 +2,8 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>
 /// A page of the operating system's cache, which is also the physical sector size of most disks. A page is written as a whole,
-/// and a failed write may damage the whole page. So every write unit begins on a new page, and durable data never shares a page
-/// with data that is written later.
+/// and a failed write may damage the whole page. So every write unit (the records of one sync) begins on a new page, and durable
+/// data never shares a page with data that is written later.
 /// </summary>
 internal static class Page
 {

@@ -6,7 +6,9 @@ namespace RaftMQ.Storage.Wal;
 /// Extracts the wanted parts from the records that a reader finds. Each record is read only once, even if it contains many parts.
 /// </summary>
 /// <param name="wanted">The parts, ascending by entry and offset.</param>
-/// <param name="into">Receives the bytes of the parts, in the same order. May receive only the first parts.</param>
+/// <param name="into">
+/// Receives the bytes of the parts, in the same order. If the limit is reached, the remaining parts are not read.
+/// </param>
 /// <param name="maxBytes">The search stops after about this many bytes, but never before the first part is found.</param>
 internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyMemory<byte>> into, int maxBytes)
 {

@@ -16,8 +16,8 @@ internal enum RecordType : byte
     HardState = 3,
 
     /// <summary>
-    /// Proves that all earlier records are durable. The mark is written when the log becomes idle. Without the mark, damage to
-    /// the last write unit would look like an incomplete write.
+    /// A sync mark, which proves that all earlier records are durable. The mark is written when the log becomes idle. Without the
+    /// mark, damage to the last write unit would look like an incomplete write.
     /// </summary>
     SyncedMark = 4,
 
@@ -53,7 +53,7 @@ internal readonly record struct RecordHeader
 
     public RecordType Type { get; init; }
 
-    /// <summary>The kind of an entry. For a hard state: 1 if there is a vote.</summary>
+    /// <summary>For an entry: its <see cref="EntryKind"/>. For a hard state: 1 if there is a vote.</summary>
     public byte Kind { get; init; }
 
     /// <summary>

@@ -9,7 +9,7 @@ namespace RaftMQ.Storage.Wal;
 /// </summary>
 internal static class RecordOrder
 {
-    /// <summary>Returns what is wrong with the next record, or null.</summary>
+    /// <summary>Returns why a record may not come next in the log, or null if it may.</summary>
     /// <param name="record">A complete record.</param>
     /// <param name="last">The last entry. Null if unknown because the first segments were deleted.</param>
     /// <param name="currentTerm">The stored term.</param>

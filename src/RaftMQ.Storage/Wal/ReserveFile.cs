@@ -3,19 +3,19 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// A file that reserves disk space. When the disk is full, the file is deleted, and consuming, elections and snapshots continue
-/// in the freed space (docs/decisions/0009).
+/// A file that reserves disk space. When the disk is full, the file is deleted. The node then uses the freed space for consuming,
+/// elections and snapshots (docs/decisions/0009).
 /// </summary>
 internal sealed class ReserveFile(IFileSystem files, long bytes)
 {
-    /// <summary>The file is deleted at startup, together with the spare segments.</summary>
+    /// <summary>The name of the file. The file is deleted at startup, together with the spare segments.</summary>
     public const string Name = "reserve.spare";
 
     /// <summary>Whether the space is reserved.</summary>
     public bool Exists { get; private set; }
 
     /// <summary>Creates the file if there is enough space.</summary>
-    /// <param name="otherBytes">The free space that must remain.</param>
+    /// <param name="otherBytes">The number of bytes that must remain free after the file is created.</param>
     public void Create(long otherBytes)
     {
         if (Exists || files.FreeBytes - otherBytes < bytes)
@@ -35,7 +35,7 @@ internal sealed class ReserveFile(IFileSystem files, long bytes)
         }
     }
 
-    /// <summary>Makes the space available.</summary>
+    /// <summary>Deletes the file, so that its space becomes available.</summary>
     /// <returns>Whether there was a file to delete.</returns>
     public bool Delete()
     {

@@ -5,8 +5,9 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>The first 64 bytes of a segment (FORMAT.md).</summary>
 /// <param name="SegmentBytes">The size of the file.</param>
-/// <param name="Id">A random number. All checksums of the segment depend on it, so that old data in
-/// the file never looks valid.</param>
+/// <param name="Id">
+/// A random number. All checksums of the segment depend on it, so that old data in the file never looks valid.
+/// </param>
 /// <param name="Sequence">The sequence number; 1 for the first segment of a log.</param>
 /// <param name="Previous">The end of the previous segment; all zero for the first.</param>
 internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong Sequence, SegmentEnd Previous)
@@ -22,8 +23,9 @@ internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong 
     private static ReadOnlySpan<byte> Magic => "RAFTMQWL"u8;
 
     /// <summary>
-    /// The initial value for the checksums of all records in this segment: the checksum of the header. The header's checksum
-    /// field is excluded, because a CRC over data and its own CRC is a constant.
+    /// The initial value for the checksums of all records in this segment. The seed is the checksum of the header without the
+    /// header's own checksum field. Including that field would give every segment the same seed, because a CRC over data and its
+    /// own CRC is a constant.
     /// </summary>
     public uint Seed
     {

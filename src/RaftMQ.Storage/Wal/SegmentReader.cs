@@ -33,7 +33,7 @@ internal sealed class SegmentReader
 
     private int LastUnitStart { get; set; } = Page.Bytes;
 
-    /// <summary>Continues after a record that is known to be valid.</summary>
+    /// <summary>Moves the reader to the position after a record that is known to be valid.</summary>
     public void Seek(int end, uint crc, int unitStart) => (End, LastCrc, LastUnitStart) = (end, crc, unitStart);
 
     /// <summary>Reads the next record, which either continues the current write unit or begins the next unit.</summary>
@@ -49,10 +49,10 @@ internal sealed class SegmentReader
     }
 
     /// <summary>
-    /// Tells damage from an incomplete write, after <see cref="TryNext"/> has found no more records. Searches the rest of the
-    /// segment for a record of a later write unit; each record stores where its unit begins. A unit is written only when all
-    /// earlier units are durable, so a later unit proves that durable data is missing. Records of the interrupted unit prove
-    /// nothing, because they may reach the disk in any order.
+    /// Whether durable data is missing, as opposed to a write that a crash left incomplete. Call this after <see cref="TryNext"/>
+    /// has found no more records. The method searches the rest of the segment for a record of a later write unit; each record
+    /// stores where its unit begins. A unit is written only when all earlier units are durable, so a later unit proves that
+    /// durable data is missing. Records of the interrupted unit prove nothing, because they may reach the disk in any order.
     /// </summary>
     /// <param name="proof">The offset of the record of a later unit.</param>
     public bool ProvesThatDataIsMissing(out int proof)
@@ -80,7 +80,10 @@ internal sealed class SegmentReader
         return false;
     }
 
-    /// <summary>Finds the next record whose own checksums are valid, ignoring its link to the previous record.</summary>
+    /// <summary>
+    /// Finds the next record whose own checksums are valid. Does not check that the record contains the checksum of the previous
+    /// record.
+    /// </summary>
     /// <param name="from">The aligned offset at which the search begins.</param>
     /// <param name="offset">The offset of the record.</param>
     public bool TryFind(int from, out int offset, out RecordHeader header)

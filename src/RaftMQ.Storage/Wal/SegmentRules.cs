@@ -4,7 +4,7 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>A damaged or unexpected place in a file.</summary>
 /// <param name="Offset">The offset in the file.</param>
-/// <param name="What">What is wrong at that offset, as a sentence fragment.</param>
+/// <param name="What">The description of the problem, as a sentence fragment.</param>
 internal readonly record struct Flaw(long Offset, string What);
 
 /// <summary>The rules for a valid segment file (FORMAT.md), shared by recovery and inspection.</summary>
@@ -13,7 +13,7 @@ internal static class SegmentRules
     /// <summary>Reads and checks the header of a segment file.</summary>
     /// <param name="expected">The expected sequence number.</param>
     /// <param name="header">Null if the header is damaged.</param>
-    /// <returns>What is wrong with the file, or null.</returns>
+    /// <returns>The error in the file, or null.</returns>
     /// <exception cref="StorageRefusedException">The segment has a newer format.</exception>
     public static Flaw? ReadHeader(IFileSystem files, string name, ulong expected, out SegmentHeader? header)
     {
@@ -67,7 +67,7 @@ internal static class SegmentRules
     /// The end of this segment according to the next segment's header. Null for the last segment, which may end with an
     /// incomplete write.
     /// </param>
-    /// <returns>What is wrong, or null if the end is valid. An incomplete write at the end of the log is valid.</returns>
+    /// <returns>The error, or null if the end is valid. An incomplete write at the end of the log is valid.</returns>
     public static Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, SegmentEnd? stated)
     {
         if (reader.End == Page.Bytes)

@@ -105,7 +105,8 @@ internal sealed class SegmentWriter : IDisposable
     }
 
     /// <summary>
-    /// Makes the added records durable without ending the unit. Only for files that are not valid until complete.
+    /// Makes the added records durable without ending the write unit. Use this only for a file that becomes valid only when it is
+    /// complete, because later records may share a page with the synced records.
     /// </summary>
     public void SyncPart()
     {

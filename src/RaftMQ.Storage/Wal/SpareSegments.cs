@@ -5,7 +5,8 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>
 /// Preallocates segments and fills them with zeros, in small steps. So a sync of the log writes only data and no file-system
-/// metadata, and a full disk is detected here and not during a log write. On a full disk, the space of the reserve file is used.
+/// metadata. Also, a full disk is detected here and not during a log write. When the disk is full, the space of the reserve file
+/// is used.
 /// </summary>
 internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDisposable
 {
@@ -19,14 +20,15 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// <summary>The number of complete spare segments that the log has not begun to use.</summary>
     public int Ready => _ready.Count;
 
-    /// <summary>Whether the reserve is untouched.</summary>
+    /// <summary>Whether the reserve file exists, which means that its space has not been used.</summary>
     public bool HasReserve => _reserve.Exists;
 
     /// <summary>Whether there was no space for another segment at the last attempt.</summary>
     public bool DiskIsFull { get; private set; }
 
     /// <summary>
-    /// Disk space that is reserved for the next snapshot, because only a snapshot frees space. Segments must not use it.
+    /// The disk space in bytes that is kept free for the next snapshot. Segments must not use this space, because only a snapshot
+    /// lets the log be compacted.
     /// </summary>
     public long SnapshotBytes
     {
@@ -44,7 +46,10 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     /// <summary>Whether a file is a spare segment or the reserve. Both are deleted at startup.</summary>
     public static bool IsSpare(string name) => name.EndsWith(".spare", StringComparison.Ordinal);
 
-    /// <summary>Creates the reserve if there is enough space. Prepares a small part of the next segment.</summary>
+    /// <summary>
+    /// Runs one step of the background work: creates the reserve file if there is enough space, and prepares a small part of the
+    /// next spare segment.
+    /// </summary>
     /// <returns>Whether there is more to prepare.</returns>
     public bool Step()
     {
@@ -94,7 +99,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         }
     }
 
-    /// <summary>Makes the space of the reserve available.</summary>
+    /// <summary>Deletes the reserve file, so that its space becomes available.</summary>
     /// <returns>Whether there was a reserve.</returns>
     public bool UseReserve() => _reserve.Delete();
 

@@ -20,7 +20,7 @@ internal sealed class SparseIndex(int intervalBytes)
 {
     private readonly List<IndexPoint> _points = [];
 
-    /// <summary>Adds a point if the previous point is far enough away.</summary>
+    /// <summary>Adds a point if it is the first in its segment, or at least one interval after the previous point.</summary>
     public void AddIfFar(in IndexPoint point)
     {
         bool isFar = _points.Count == 0

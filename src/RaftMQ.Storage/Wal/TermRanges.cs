@@ -4,8 +4,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// The terms of all entries, stored as ranges of equal terms. So the size depends on the number of
-/// elections, not on the length of the log.
+/// The terms of all entries, stored as ranges of equal terms. So the size depends on the number of elections, not on the length
+/// of the log.
 /// </summary>
 internal sealed class TermRanges
 {
@@ -84,7 +84,10 @@ internal sealed class TermRanges
         return ranges;
     }
 
-    /// <summary>Whether the log has this entry. A truncated entry at the same index had another term.</summary>
+    /// <summary>
+    /// Whether the log has an entry with this index and term. False for an entry that was truncated and replaced, because the new
+    /// entry has another term.
+    /// </summary>
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
     /// <summary>Returns the term of the entry at an index, or null if there is none.</summary>

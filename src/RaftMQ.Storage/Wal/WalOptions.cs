@@ -2,12 +2,12 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Storage.Wal;
 
-/// <summary>Sizes of the log.</summary>
+/// <summary>The sizes of the log's segments, buffers and caches.</summary>
 public sealed record WalOptions
 {
     /// <summary>
-    /// The size of a segment in bytes. From 12 KiB to 1 GiB, a multiple of 4,096, and larger than
-    /// the largest record. Default 17 MiB.
+    /// The size of a segment in bytes. From 12 KiB to 1 GiB, a multiple of 4,096, and larger than the largest record. Default 17
+    /// MiB.
     /// </summary>
     public int SegmentBytes { get; init; } = LogEntry.MaxPayloadBytes + (512 * 1024);
 
@@ -15,24 +15,27 @@ public sealed record WalOptions
     public int SpareSegments { get; init; } = 2;
 
     /// <summary>
-    /// The disk space in bytes that is reserved for a full disk: two segments for the entries of consumers, and a quarter of a
-    /// segment for a snapshot. Consumers fill the first segment and continue in the second. The snapshot then allows the first
-    /// segment to be deleted.
+    /// The disk space in bytes that is reserved for use when the disk is full: two segments for the log entries that consuming
+    /// writes, and a quarter of a segment for a snapshot. These entries fill the first segment and continue in the second. The
+    /// snapshot then allows the first segment to be deleted.
     /// </summary>
     public long ReserveBytes => (2L * SegmentBytes) + (SegmentBytes / 4);
 
     /// <summary>
-    /// The largest payload of an entry in bytes. All nodes must have the same limit, so that every node can store every entry.
-    /// Only tests use a smaller value.
+    /// The maximum size of the payload of an entry in bytes. All nodes must have the same limit, so that every node can store
+    /// every entry. Only tests use a smaller value.
     /// </summary>
     public int MaxPayloadBytes { get; init; } = LogEntry.MaxPayloadBytes;
 
-    /// <summary>How many payload bytes of the newest entries recovery returns and a running node caches. Default 8 MiB.</summary>
+    /// <summary>
+    /// The size of the cache of the newest entries, in payload bytes. Recovery returns this amount of entries, and a running node
+    /// keeps this amount in memory. Default 8 MiB.
+    /// </summary>
     public long TailBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>
-    /// How many bytes are buffered before a write to the file. Default 1 MiB. Only tests with a small log reduce this size and
-    /// the following sizes.
+    /// The number of bytes that are buffered before a write to the file. Default 1 MiB. Only tests with a small log reduce this
+    /// size and the other buffer and step sizes.
     /// </summary>
     public int WriteAheadBytes { get; init; } = 1024 * 1024;
 
@@ -40,15 +43,18 @@ public sealed record WalOptions
     public int ReadWindowBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// The buffer size for reads of single entries. About the distance between two index points, because a read starts at an
-    /// index point.
+    /// The buffer size for reads of single entries. The size is about the distance between two index points, because a read
+    /// starts at an index point.
     /// </summary>
     internal int EntryWindowBytes => Math.Min(ReadWindowBytes, Math.Max(IndexIntervalBytes, 4 * Page.Bytes));
 
-    /// <summary>The buffer size with which recovery copies the last segment to a new file. Default 256 KiB.</summary>
+    /// <summary>
+    /// The number of bytes that are copied at a time, when recovery copies the last segment or compaction copies message bodies.
+    /// Default 256 KiB.
+    /// </summary>
     public int CopyBytes { get; init; } = 256 * 1024;
 
-    /// <summary>The smallest part of a spare segment that is prepared between two writes. Default 256 KiB.</summary>
+    /// <summary>The number of bytes of a spare segment that one background step fills with zeros. Default 256 KiB.</summary>
     public int SpareStepBytes { get; init; } = 256 * 1024;
 
     /// <summary>The approximate distance between two points of the index in memory. Default 64 KiB.</summary>

@@ -179,8 +179,8 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     }
 
     /// <summary>
-    /// Whether the segment may contain entries of the tail that is kept in memory. False if the later segments are large enough
-    /// to fill the tail.
+    /// Whether the segment may contain some of the newest entries, which are kept in memory. False if the later segments together
+    /// have at least <see cref="WalOptions.TailBytes"/> bytes.
     /// </summary>
     private bool IsNearEnd(int segment)
     {

@@ -4,17 +4,19 @@ using RaftMQ.Storage.Snapshots;
 
 namespace RaftMQ.Storage.Wal;
 
-/// <summary>For callers that use the log and its writer from the same thread.</summary>
+/// <summary>The methods for callers that use the log and its writer from the same thread.</summary>
 public sealed partial class WriteAheadLog
 {
     /// <summary>
-    /// The padding bytes since the log was opened. Padding arises because each write unit begins on a new page.
+    /// The number of padding bytes written since the log was opened. Padding is needed because each write unit (the records of
+    /// one sync) begins on a new page.
     /// </summary>
     public long PaddingBytes => Writer.PaddingBytes;
 
     /// <summary>Appends a write, which is durable only after <see cref="Sync"/>. Several writes may share one sync.</summary>
-    /// <exception cref="DiskFullException">The disk has no space for the write. Nothing was
-    /// written, and the caller may try again.</exception>
+    /// <exception cref="DiskFullException">
+    /// The disk has no space for the write. Nothing was written, and the caller may try again.
+    /// </exception>
     /// <exception cref="StorageFailedException">The write failed. The log must not be used again.</exception>
     public void Append(in WalWrite write)
     {
@@ -55,7 +57,9 @@ public sealed partial class WriteAheadLog
         OnReplaced(Writer.TakeUpdate(), metadata);
     }
 
-    /// <summary>Gives the writer all spare segments, and prepares more if there are too few.</summary>
+    /// <summary>
+    /// Prepares spare segments until at least <paramref name="count"/> are ready, and gives all ready segments to the writer.
+    /// </summary>
     private void GiveSpares(int count)
     {
         RequireSpares(count);

@@ -14,7 +14,7 @@ namespace RaftMQ.Storage.Wal;
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
-    /// <summary>The largest overhead of a record: the header and the alignment.</summary>
+    /// <summary>The maximum overhead of a record in bytes: the header and the padding for alignment.</summary>
     public const int RecordOverheadBytes = RecordHeader.Size + Page.RecordAlignment;
 
     /// <summary>
@@ -53,15 +53,16 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         get
         {
-            // One spare segment is kept for the next start.
+            // The log cannot use its last spare segment, because the next start needs that space to copy the current segment.
             bool hasSpace = !_spares.DiskIsFull || _spares.Ready > 1 || (_spares.Ready == 1 && IsHalfEmpty);
             return _spares.HasReserve ? WalSpace.Ample : hasSpace ? WalSpace.ReserveOnly : WalSpace.Exhausted;
         }
     }
 
     /// <summary>
-    /// How many record bytes are guaranteed to fit without using the reserve: half of the free space, plus half of a spare
-    /// segment. Only half counts, because a record that does not fit into a segment leaves the rest of that segment unused.
+    /// The number of record bytes that are guaranteed to fit without using the reserve: half of the free space, plus half of a
+    /// spare segment. Only half is counted, because a record that does not fit into a segment leaves the rest of that segment
+    /// unused.
     /// </summary>
     /// <exception cref="IOException">The free space could not be determined.</exception>
     public long FreeBytes => _spares.HasReserve ? (FreeSegments + 1) * (_options.SegmentBytes / 2) : 0;
@@ -137,7 +138,9 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Records what the writer has written. The updates must be applied in order.</summary>
+    /// <summary>
+    /// Applies the changes that the writer has written to this log's state in memory. The updates must be applied in order.
+    /// </summary>
     public void Apply(LogUpdate update)
     {
         foreach (LogChange change in update.Changes)
@@ -186,8 +189,8 @@ public sealed partial class WriteAheadLog : IDisposable
     public IReadOnlyList<SpareSegment> TakeSpares() => _spares.TakeNew();
 
     /// <summary>
-    /// Reads the entries from <paramref name="first"/> to <paramref name="last"/>: at least one,
-    /// and as many as fit into <paramref name="maxBytes"/> of payload.
+    /// Reads the entries from <paramref name="first"/> to <paramref name="last"/>: at least one, and as many as fit into
+    /// <paramref name="maxBytes"/> of payload.
     /// </summary>
     /// <exception cref="StorageDamagedException">The data on the disk has changed.</exception>
     /// <exception cref="StorageFailedException">The disk could not be read.</exception>
@@ -226,8 +229,7 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Makes the space of the reserve available, because a snapshot needs it. Publishes are refused
-    /// until there is enough space again.
+    /// Deletes the reserve file, so that a snapshot can use its space. Publishes are refused until there is enough space again.
     /// </summary>
     public void UseReserve() => _spares.UseReserve();
 
