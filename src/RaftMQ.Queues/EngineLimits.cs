@@ -3,9 +3,9 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// The limits that applying an entry depends on. They are replicated, so they are the same on every node. One unit of work is one
-/// message that is delivered, returned or removed. The default values are part of the log format: a limit that has its default
-/// value takes no bytes.
+/// The limits that applying an entry depends on. The limits are replicated, so they are the same on every node. Some limits count
+/// units of work: one unit is one message that is delivered, returned or removed. The default values are part of the log format,
+/// because a limit that has its default value is not written.
 /// </summary>
 public sealed record EngineLimits
 {
@@ -13,13 +13,14 @@ public sealed record EngineLimits
     public const long MaxDelayMs = 3_650L * 24 * 60 * 60 * 1_000;
 
     /// <summary>
-    /// How long a possible poison message waits for an idle consumer before it becomes an ordinary ready message, in
-    /// milliseconds.
+    /// How long an isolated message waits for an idle consumer, in milliseconds. A message is isolated when it has failed often
+    /// and may be a poison message. After this time, the message becomes an ordinary ready message.
     /// </summary>
     public const long IsolationMs = 30_000;
 
     /// <summary>
-    /// How long an auto-delete queue stays after a new declaration if its consumers end with their node's run, in milliseconds.
+    /// The time that a client has to subscribe after it has declared an existing auto-delete queue again, in milliseconds. During
+    /// this time, the queue is not deleted if its old consumers end because their node's run has ended.
     /// </summary>
     public const long SubscribeGraceMs = 60_000;
 
@@ -34,24 +35,29 @@ public sealed record EngineLimits
     private const int MaxWork = 1_000_000;
     private const int MaxSteps = 100_000_000;
 
-    /// <summary>Kept low, because each declaration of a queue matches the queue's name against all policies.</summary>
+    /// <summary>
+    /// The highest allowed value of <see cref="MaxPolicies"/>. The value is low, because each declaration of a queue matches the
+    /// queue's name against all policies.
+    /// </summary>
     private const int HighestMaxPolicies = 1_000;
 
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
 
-    /// <summary>The most queues. Default 30,000. With little memory, <see cref="MaxMemoryBytes"/> is reached first.</summary>
+    /// <summary>
+    /// The maximum number of queues. Default 30,000. With little memory, <see cref="MaxMemoryBytes"/> is reached first.
+    /// </summary>
     public int MaxQueues { get; init; } = 30_000;
 
-    /// <summary>The most consumers of all queues together. Default 50,000.</summary>
+    /// <summary>The maximum number of consumers of all queues together. Default 50,000.</summary>
     public int MaxConsumers { get; init; } = 50_000;
 
     /// <summary>The largest body of a message in bytes. Default 1 MiB, at most 16 MiB.</summary>
     public int MaxMessageBytes { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// The most idempotency keys that are remembered, and the most deduplication ids of all queues together. Default 4,000,000
-    /// each.
+    /// The maximum number of idempotency keys that are remembered. The same limit applies separately to the deduplication ids of
+    /// all queues together. Default 4,000,000.
     /// </summary>
     public int MaxKeys { get; init; } = 4_000_000;
 
@@ -61,7 +67,7 @@ public sealed record EngineLimits
     /// <summary>The units of work that every request may use. Default 256.</summary>
     public int WorkPerRequest { get; init; } = 256;
 
-    /// <summary>The extra units of work for each message that a request adds or settles. Default 2.</summary>
+    /// <summary>The extra units of work that a request may use for each message that it adds or settles. Default 2.</summary>
     public int WorkPerMessage { get; init; } = 2;
 
     /// <summary>The units of work that an EndSession, EndRun or AdvanceTime may use. Default 4,096.</summary>
@@ -72,22 +78,24 @@ public sealed record EngineLimits
     /// </summary>
     public int WorkPerTurn { get; init; } = 1_024;
 
-    /// <summary>The most messages that one purge or redrive request processes. Default 2,000.</summary>
+    /// <summary>The maximum number of messages that one purge or redrive request processes. Default 2,000.</summary>
     public int MaxMessagesPerPurge { get; init; } = 2_000;
 
-    /// <summary>The most messages of all queues together, in any state. Default 100,000,000.</summary>
+    /// <summary>The maximum number of messages of all queues together, in any state. Default 100,000,000.</summary>
     public long MaxMessages { get; init; } = 100_000_000;
 
-    /// <summary>The most bytes of all messages together; a shared body counts once. Default 1 TiB.</summary>
+    /// <summary>
+    /// The maximum size of all messages together, in bytes. A body that several queues share counts once. Default 1 TiB.
+    /// </summary>
     public long MaxBytes { get; init; } = 1L << 40;
 
-    /// <summary>The most exchanges. Default 10,000.</summary>
+    /// <summary>The maximum number of exchanges. Default 10,000.</summary>
     public int MaxExchanges { get; init; } = 10_000;
 
-    /// <summary>The most bindings of all exchanges together. Default 100,000.</summary>
+    /// <summary>The maximum number of bindings of all exchanges together. Default 100,000.</summary>
     public int MaxBindings { get; init; } = 100_000;
 
-    /// <summary>The most policies. Default and highest value 1,000.</summary>
+    /// <summary>The maximum number of policies. Default and highest value 1,000.</summary>
     public int MaxPolicies { get; init; } = HighestMaxPolicies;
 
     /// <summary>
@@ -97,20 +105,21 @@ public sealed record EngineLimits
     public long MaxMemoryBytes { get; init; } = Highest;
 
     /// <summary>
-    /// The most steps of <see cref="Work"/> for routing and storing the messages of one request, or for changing a policy.
-    /// Default 2,000,000, about 100 ms.
+    /// The maximum number of <see cref="Work"/> steps that one request may take to route and store its messages, or to change a
+    /// policy. Default 2,000,000, about 100 ms.
     /// </summary>
     public int MaxWorkPerRequest { get; init; } = 2_000_000;
 
     /// <summary>
-    /// The steps of <see cref="Work"/> after which an entry is cut: its remaining requests are not executed. A request may spend
-    /// a third of these steps on dead letters. Default 600,000, about 30 ms.
+    /// The maximum number of <see cref="Work"/> steps for one entry. When this limit is reached, the entry is cut: its remaining
+    /// requests are not executed. A request may spend a third of these steps on dead letters. Default 600,000, about 30 ms.
     /// </summary>
     public int MaxWorkPerEntry { get; init; } = 600_000;
 
     /// <summary>
-    /// The most bytes of the messages of one transaction; a single message may be larger. A node needs several times the size of
-    /// an entry to write the entry, so this limit depends on the memory of the smallest voter: 3 MiB at 192 MiB, at most 16 MiB.
+    /// The maximum total size of the messages of one transaction, in bytes. A single message may be larger. To write an entry, a
+    /// node needs several times the entry's size in memory. So this limit depends on the voter with the least memory: the limit
+    /// is 3 MiB if that voter has 192 MiB, and never more than 16 MiB.
     /// </summary>
     public int MaxTransactionBytes => (int)Math.Clamp(MaxMemoryBytes / 16, MaxMessageBytes, MessageContent.MaxBodyBytes);
 

@@ -7,7 +7,7 @@ namespace RaftMQ.Queues;
 /// <param name="Type">How the exchange matches bindings.</param>
 public readonly record struct ExchangeSettings(ExchangeType Type)
 {
-    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
     private const int InternalBit = 1;
@@ -24,8 +24,8 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     public Utf8Text Alternate { get; init; }
 
     /// <summary>
-    /// Whether a RabbitMQ client declared the exchange as durable. The flag is only compared with later declarations; null
-    /// matches both values.
+    /// Whether a RabbitMQ client declared the exchange as durable. The flag has no effect, except that later declarations must
+    /// have the same value. Null matches both true and false.
     /// </summary>
     public bool? Durable { get; init; }
 
@@ -38,8 +38,8 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     public bool IsDelayed { get; init; }
 
     /// <summary>
-    /// Whether the arguments name the default exchange as the alternate exchange. This setting routes nothing, but overrides a
-    /// policy.
+    /// Whether the arguments name the default exchange (the empty name) as the alternate exchange. This setting routes no
+    /// message, but it overrides the alternate exchange that a policy would set.
     /// </summary>
     public bool HasEmptyAlternate { get; init; }
 

@@ -1,8 +1,9 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Ids for the holder of a message: a consumer, a receive without a consumer, or one of five states in which no client has the
-/// message. The id of a consumer is (run &lt;&lt; 32 | id within the run). Runs begin at 1, so the ids never collide.
+/// The ids that say who holds a message. The holder is a consumer, a receive request without a consumer, or the queue itself. The
+/// queue has five ids, one for each reason to hold a message. The id of a consumer is (run &lt;&lt; 32 | id within the run). Run
+/// ids begin at 1, so a consumer id never equals one of the queue's ids.
 /// </summary>
 public static class Holder
 {
@@ -15,7 +16,10 @@ public static class Holder
     /// <summary>The message is parked: it has failed too often and waits for a redrive.</summary>
     public const ulong Parked = 3;
 
-    /// <summary>The message is a dead letter that waits for space, its turn or its headers. Users see it as delayed.</summary>
+    /// <summary>
+    /// The message is a dead letter that has not been sent yet. The message waits for free space, for earlier dead letters, or
+    /// for its headers to be read from the log. Users see the message as delayed.
+    /// </summary>
     public const ulong DeadLetter = 4;
 
     /// <summary>
@@ -32,15 +36,17 @@ public static class Holder
     /// <param name="id">The id within the run, from 1.</param>
     public static ulong Of(uint run, uint id) => ((ulong)run << 32) | id;
 
-    /// <summary>The holder id of a receive without a consumer.</summary>
-    /// <param name="index">The log index of the entry with the receive.</param>
+    /// <summary>The holder id of a receive request without a consumer.</summary>
+    /// <param name="index">The log index of the entry that contains the receive request.</param>
     /// <param name="place">The index of the request in the entry, from 0.</param>
     public static ulong OfReceive(ulong index, int place) => ReceiveBit | (index << PlaceBits) | (uint)place;
 
-    /// <summary>Whether the holder is a receive without a consumer.</summary>
+    /// <summary>Whether the holder is a receive request without a consumer.</summary>
     public static bool IsReceive(ulong holder) => (holder & ReceiveBit) != 0;
 
-    /// <summary>Whether no client has the message. Also true for 0, which marks a ready message.</summary>
+    /// <summary>
+    /// Whether the queue itself holds the message, so that no client has it. Also true for 0, which marks a ready message.
+    /// </summary>
     public static bool IsQueue(ulong holder) => holder <= Retried;
 
     /// <summary>The run that a consumer or session belongs to.</summary>

@@ -3,12 +3,12 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What the engine knows of a message, in 32 bytes. Exchange, routing key, properties and body stay in the log; see
-/// <see cref="Entries.MessageContent"/>.
+/// The metadata that the engine keeps in memory for a message, in 32 bytes. Exchange, routing key, properties and body stay in
+/// the log; see <see cref="Entries.MessageContent"/>.
 /// </summary>
 public readonly record struct Message : IPageValue
 {
-    /// <summary>The most failures that are counted.</summary>
+    /// <summary>The maximum value of <see cref="Failures"/>. Further failures are not counted.</summary>
     public const int MaxFailures = (1 << FailureBits) - 1;
 
     /// <summary>The highest delivery count. After this value, the count wraps to 1.</summary>
@@ -20,10 +20,15 @@ public readonly record struct Message : IPageValue
     /// <summary>The highest log index that can be stored. At 100,000 entries a second it is reached after 89 years.</summary>
     internal const ulong MaxEntry = (1UL << (64 - PriorityBits - FlagBits)) - 1;
 
-    /// <summary>The highest offset and the largest body, in bytes. The largest entry has half this size.</summary>
+    /// <summary>
+    /// The maximum value of <see cref="Offset"/> and of <see cref="BodyLength"/>, in bytes. The largest log entry has only half
+    /// this size.
+    /// </summary>
     internal const int MaxSize = (1 << SizeBits) - 1;
 
-    /// <summary>The most bytes of a message's content without the body.</summary>
+    /// <summary>
+    /// The maximum size of a message's content without the body (exchange, routing key and properties), in bytes.
+    /// </summary>
     internal const int MaxHeadLength = (1 << HeadBits) - 1;
 
     /// <summary>The width of <see cref="FailuresAndFlags"/> in bits.</summary>
@@ -148,34 +153,41 @@ public readonly record struct Message : IPageValue
     /// <summary>39 bits for the time to live plus one, 25 for the length of the body.</summary>
     private ulong BodyWord { get; init; }
 
-    /// <summary>This newly created message with the delivery count, failures and flags from a snapshot.</summary>
+    /// <summary>
+    /// Returns a copy of this newly created message, with the delivery count, failures and flags that a snapshot has stored.
+    /// </summary>
     internal Message Restored(int deliveryCount, uint failuresAndFlags) =>
         WithDeliveryCount(deliveryCount).WithFailures((int)(failuresAndFlags >> FlagBits))
             .WithFlags(Flag.None, (Flag)failuresAndFlags);
 
-    /// <summary>The message as a waiting dead letter.</summary>
+    /// <summary>Returns a copy of the message that records why it became a dead letter.</summary>
     internal Message DeadOf(DeathReason reason) => WithFlags(Flag.Reason, (Flag)((int)(reason - 1) << ReasonShift));
 
-    /// <summary>The message after one more delivery, with a new receipt.</summary>
+    /// <summary>
+    /// Returns a copy of the message for its next delivery: the delivery count is one higher, and the receipt is valid.
+    /// </summary>
     internal Message Delivered(Flag flags) => WithDeliveryCount(DeliveryCount == MaxDeliveryCount ? 1 : DeliveryCount + 1)
         .WithFlags(Flag.ReceiptClosed | Flag.Alone | Flag.RemoveAtDeadline, flags);
 
-    /// <summary>A new message for another queue, with the same content.</summary>
+    /// <summary>Returns a new message with the same content, to be added to another queue.</summary>
     internal Message Renewed(long nowMs, bool hasOrigin) => new Message(Entry, Offset, Length, BodyLength, Priority, nowMs)
         .Returned((hasOrigin ? Flag.HasOrigin : Flag.None) | (IsShared ? Flag.Shared : Flag.None));
 
-    /// <summary>The message without a time to live of its own, as if it were published now.</summary>
+    /// <summary>Returns a copy of the message that counts as published now, and has no time to live of its own.</summary>
     internal Message PublishedAgain(long nowMs) =>
         this with { TimeWord = ((ulong)nowMs << DeliveryCountBits) | (uint)DeliveryCount, BodyWord = BodyLength };
 
-    /// <summary>The message after its hold has ended.</summary>
+    /// <summary>
+    /// Returns a copy of the message with the given flags set, and without the flags that apply only during a delivery.
+    /// </summary>
     internal Message Returned(Flag flags) => WithFlags(Flag.Alone | Flag.RemoveAtDeadline, flags);
 
     internal Message WithFailures(int failures) =>
         this with { PlaceWord = (PlaceWord & ~(ulong)MaxFailures) | (uint)Math.Min(failures, MaxFailures) };
 
     /// <summary>
-    /// The message with the shorter of its own time to live and <paramref name="timeToLiveMs"/> (null for no limit).
+    /// Returns a copy of the message with the shorter of its own time to live and <paramref name="timeToLiveMs"/> (null for no
+    /// limit).
     /// </summary>
     internal Message ExpiringWithin(long? timeToLiveMs) => timeToLiveMs is not { } ms || TimeToLiveMs <= ms ? this
         : this with { BodyWord = ((ulong)(ms + 1) << SizeBits) | BodyLength };

@@ -6,7 +6,9 @@ public readonly record struct MessageCounts
     /// <summary>How many queues are counted.</summary>
     public int Queues { get; init; }
 
-    /// <summary>How many of the queues would refuse one more message of their mean message size.</summary>
+    /// <summary>
+    /// How many of the queues are full. A queue counts as full if it would refuse one more message of average size.
+    /// </summary>
     public int FullQueues { get; init; }
 
     /// <summary>Consumers that wait for messages.</summary>
@@ -15,7 +17,7 @@ public readonly record struct MessageCounts
     /// <summary>Messages that can be received, including isolated messages.</summary>
     public long Ready { get; init; }
 
-    /// <summary>Messages that a consumer or a receive holds.</summary>
+    /// <summary>Messages that a consumer or a receive request holds.</summary>
     public long Held { get; init; }
 
     /// <summary>Messages whose delay has not ended.</summary>
@@ -28,12 +30,12 @@ public readonly record struct MessageCounts
     public long Bytes { get; init; }
 
     /// <summary>
-    /// The deliveries in the whole cluster since this engine was created or restored. Snapshots and the state hash do not include
-    /// this counter, so nodes agree only on its rate.
+    /// The number of deliveries in the whole cluster since this engine was created or restored. Snapshots and the state hash do
+    /// not include this counter. So its value differs between nodes, but it grows at the same rate on all nodes.
     /// </summary>
     public long Delivered { get; init; }
 
-    /// <summary>What has happened to the messages.</summary>
+    /// <summary>The total numbers of messages that were published, accepted, expired and so on.</summary>
     public QueueCounters Counters { get; init; }
 
     /// <summary>The sums of these counts and <paramref name="other"/>.</summary>

@@ -4,12 +4,14 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// How a message came into its queue. A message that was published directly to a queue by name has no origin. Consecutive
-/// messages with equal origins share one object.
+/// Describes how a message came into its queue: the exchange, the routing key, and the queues that dead-lettered it. A message
+/// that was published directly to a queue by name has no origin. Consecutive messages with equal origins share one object.
 /// </summary>
 public sealed class Origin : IEquatable<Origin>
 {
-    /// <summary>The most different deaths that are remembered.</summary>
+    /// <summary>
+    /// The maximum number of <see cref="Death"/> records of one message. There is one record for each pair of queue and reason.
+    /// </summary>
     internal const int MaxDeaths = 32;
 
     /// <summary>The memory of the object and its lists, without the encoded bytes.</summary>
@@ -51,7 +53,7 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>The routing key that the message had at <see cref="Exchange"/>.</summary>
     public Utf8Text RoutingKey { get; }
 
-    /// <summary>The queues that dead-lettered the message, the latest first.</summary>
+    /// <summary>The records of the queues that dead-lettered the message, the most recent first.</summary>
     public IReadOnlyList<Death> Deaths => _deaths;
 
     /// <summary>Whether the headers CC and BCC of the message are routing keys, too.</summary>
@@ -69,15 +71,16 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>How often consumers of quorum queues have dead-lettered the message by rejecting it.</summary>
     internal int Rejections { get; }
 
-    /// <summary>Whether the message has <see cref="Rejections"/>, and is in a quorum queue again.</summary>
+    /// <summary>Whether <see cref="Rejections"/> is above 0 and the message is now in a quorum queue again.</summary>
     internal bool IsInQuorumQueue { get; }
 
     /// <summary>
-    /// For the copy of a dead letter that waits for space in one full queue: the id of that queue. Otherwise 0.
+    /// The id of the only queue that this message may be sent to, or 0. The id is set on the copy of a dead letter that is kept
+    /// because this target queue was full.
     /// </summary>
     internal uint OwedTo { get; }
 
-    /// <summary>The exchange that the message came through before its latest death.</summary>
+    /// <summary>The exchange that the message came through before it was last dead-lettered.</summary>
     internal Utf8Text LastExchange { get; }
 
     /// <summary>The origin as a snapshot stores it.</summary>
@@ -90,7 +93,9 @@ public sealed class Origin : IEquatable<Origin>
 
     private bool IsValid { get; }
 
-    /// <summary>RabbitMQ's headers <c>x-first-death-…</c> and <c>x-last-death-…</c>; none if the message has not died.</summary>
+    /// <summary>
+    /// RabbitMQ's headers <c>x-first-death-…</c> and <c>x-last-death-…</c>; none if the message was never dead-lettered.
+    /// </summary>
     public IEnumerable<KeyValuePair<string, object?>> DeathHeaders()
     {
         Death first = Array.Find(_deaths, death => death.IsFirst);
@@ -144,13 +149,15 @@ public sealed class Origin : IEquatable<Origin>
     internal Origin WithOwedTo(uint queue) =>
         Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections), LastExchange, _deaths);
 
-    /// <summary>The origin of this dead letter in a quorum queue. The encoded size stays the same.</summary>
+    /// <summary>
+    /// Returns the origin that this dead letter has after it enters a quorum queue. The encoded size stays the same.
+    /// </summary>
     internal Origin InQuorumQueue() => Rejections == 0 ? this
         : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, OwedTo, Rejections, true), LastExchange, _deaths);
 
     /// <summary>
-    /// Whether the message has been in this queue before, and no consumer has rejected it since. Without this check, the message
-    /// would loop forever.
+    /// Whether sending the dead letter to this queue would form a cycle: the queue has dead-lettered the message before, and no
+    /// consumer has rejected the message since. Without this check, the message would loop forever.
     /// </summary>
     internal bool IsCycleTo(Utf8Text queue)
     {

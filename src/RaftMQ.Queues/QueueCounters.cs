@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Counts messages. At any time, Published = Accepted + Removed + Expired + Purged + Dropped + Moved + the messages that are
-/// still in the queue.
+/// Counts the messages that have entered a queue, and those that have left it for each reason. At any time, Published = Accepted
+/// + Removed + Expired + Purged + Dropped + Moved + the messages that are still in the queue.
 /// </summary>
 /// <param name="Published">Messages that entered the queue.</param>
 /// <param name="Accepted">Messages that a consumer accepted.</param>

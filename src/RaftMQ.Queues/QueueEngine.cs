@@ -39,16 +39,21 @@ public sealed class QueueEngine
     /// <summary>The users, permissions and tokens.</summary>
     public Accounts Accounts => _state.Accounts;
 
-    /// <summary>What happened to the messages of queues that were deleted.</summary>
+    /// <summary>The sums of the message counters of all deleted queues.</summary>
     public QueueCounters DeletedQueues => _state.Deleted;
 
     /// <summary>How many queues there are.</summary>
     public int QueueCount => _state.Queues.Count;
 
-    /// <summary>No queue has had this id or a higher one, unless the ids have wrapped after 2³² queues.</summary>
+    /// <summary>
+    /// The value at which the search for the next queue id begins. All earlier queues had lower ids, unless the ids have wrapped
+    /// after 2³² queues.
+    /// </summary>
     public uint NextQueueId => _state.Queues.NextId;
 
-    /// <summary>The messages of all queues, in any state. Messages of deleted queues that await cleanup do not count.</summary>
+    /// <summary>
+    /// The number of messages in all queues, in any state. Messages of deleted queues that await cleanup do not count.
+    /// </summary>
     public long MessageCount => Used(Resource.Messages) - _state.Queues.Remains.Sum(queue => queue.Messages.Count);
 
     /// <summary>The bytes of all messages in the log. A shared body counts once.</summary>
@@ -72,8 +77,8 @@ public sealed class QueueEngine
     public long MaxSnapshotBytes => SnapshotEncoder.MaxBytesOf(_state);
 
     /// <summary>
-    /// A hash of the whole state. Equal states have equal hashes on every node. The cost of a read is proportional to the queues
-    /// that changed since the previous read.
+    /// A hash of the whole state. Equal states have equal hashes on every node. Reading the hash takes time in proportion to the
+    /// number of queues that changed since it was last read.
     /// </summary>
     public ulong StateHash => _hash.Update();
 
@@ -89,7 +94,7 @@ public sealed class QueueEngine
     internal EngineState State => _state;
 
     /// <summary>Applies the next entry of the log.</summary>
-    /// <param name="results">Is cleared, and then filled with the results of the entry.</param>
+    /// <param name="results">The method clears this object, and then fills it with the results of the entry.</param>
     /// <exception cref="FormatException">The payload cannot be read. The node must stop, because without the entry its state
     /// would differ from the state of other nodes.</exception>
     public void Apply(in CommittedEntry entry, EngineResults results)
@@ -142,12 +147,12 @@ public sealed class QueueEngine
     }
 
     /// <summary>
-    /// Replaces the whole state by an empty state. After <see cref="Apply"/> has run out of memory, the state is useless, and the
-    /// process needs memory to report the failure.
+    /// Replaces the whole state by an empty state. Call this method after <see cref="Apply"/> has run out of memory. The old
+    /// state is then unusable, and the process needs free memory to report the failure.
     /// </summary>
     public void Discard()
     {
-        // Nothing can be allocated before the old state is unreachable.
+        // Drop the references to the old state first, so that its memory can be collected before the new state is allocated.
         (_state, _scope, _rules, _hash) = (null!, null!, null!, null!);
         Begin(EngineState.New());
     }
@@ -163,8 +168,8 @@ public sealed class QueueEngine
     /// </summary>
     /// <param name="chunks">The output of <see cref="EngineSnapshot.Encode"/>, with the same chunk boundaries.</param>
     /// <param name="stateHash">The hash that the state must have.</param>
-    /// <param name="checkSize">Is called with <see cref="MemoryBytes"/> and the limits before anything is restored. The callback
-    /// may throw.</param>
+    /// <param name="checkSize">A callback that gets <see cref="MemoryBytes"/> and the limits before anything is restored. The
+    /// callback may throw.</param>
     /// <exception cref="FormatException">The bytes are damaged, or belong to another state.</exception>
     public static QueueEngine Restore(
         IEnumerable<ReadOnlyMemory<byte>> chunks, ulong stateHash, Action<long, EngineLimits>? checkSize = null)
@@ -179,7 +184,10 @@ public sealed class QueueEngine
     /// <summary>The last run of a node, or null if it never had one.</summary>
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
 
-    /// <summary>Whether the queue with this id has dead letters that wait only for their headers or their turn.</summary>
+    /// <summary>
+    /// Whether the queue with this id has dead letters that will be sent soon. These dead letters wait only for their headers or
+    /// for the work budget of a later entry, not for free space.
+    /// </summary>
     public bool IsSendingDeadLetters(uint queue) =>
         _state.Queues.Find(queue)?.NextDeadLetterMs is { } dueMs && (dueMs == long.MaxValue || dueMs <= _state.NowMs + 1);
 
@@ -190,8 +198,8 @@ public sealed class QueueEngine
     public uint? NextHostWithoutHeaders(uint after) => _state.Queues.NextHostWithoutHeaders(after);
 
     /// <summary>
-    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/>, queue by queue. Apply no entry while you
-    /// enumerate.
+    /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/> to bring their headers, grouped by queue. Apply
+    /// no entry while you enumerate.
     /// </summary>
     /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="afterQueue">The list begins after the queue with this id, so that queues take turns.</param>
@@ -226,17 +234,17 @@ public sealed class QueueEngine
 
     /// <summary>
     /// Whether a request with this idempotency key would get the remembered result instead of being executed. The one exception:
-    /// a receive whose messages are all settled is executed again.
+    /// a receive request is executed again if all its messages are settled.
     /// </summary>
     public bool HasRequestKey(ReadOnlySpan<byte> key) => _state.RequestKeys.TryGet(KeyHash.Of(key), _state.NowMs, out _);
 
     /// <summary>
-    /// Whether a receive would find a message, unless all messages have expired. A node checks this for its long polls after each
-    /// entry.
+    /// Whether the queue has messages for a receive request. The request may still get nothing if all these messages have
+    /// expired. After each entry, a node checks this for its long polls.
     /// </summary>
     public bool CanReceiveFrom(QueueName name) => HasMessagesToReceive(_state.Queues.Find(name));
 
-    /// <summary>Whether a receive from the queue with this id would find a message, unless all messages have expired.</summary>
+    /// <summary>Whether the queue with this id has messages for a receive request. These messages may have expired.</summary>
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));
 
     /// <summary>All queues in the order of their ids. Apply no entry while you enumerate.</summary>
@@ -285,7 +293,9 @@ public sealed class QueueEngine
         return totals;
     }
 
-    /// <summary>The consumers of a queue by priority and age. Apply no entry while you enumerate.</summary>
+    /// <summary>
+    /// The consumers of a queue, the highest priority first, and then the oldest first. Apply no entry while you enumerate.
+    /// </summary>
     public IEnumerable<ConsumerInfo> ConsumersOf(QueueName name) =>
         (_state.Queues.Find(name)?.Consumers.Ids() ?? []).Select(id => _state.Consumers.Find(id)!.ToInfo());
 
@@ -310,13 +320,18 @@ public sealed class QueueEngine
     public IEnumerable<StoredMessage> Messages(QueueName name, MessageState state) =>
         _state.Queues.Find(name)?.Messages.In(state) ?? [];
 
-    /// <summary>Whether the holder of a delivery still holds the message from that delivery.</summary>
+    /// <summary>
+    /// Whether a delivery is still current: the same holder has the message, and the message was not delivered again.
+    /// </summary>
     public bool IsHeldBy(in Delivery delivery) =>
         _state.Queues.Find(delivery.Queue)?.Messages.TryGet(delivery.Position, out StoredMessage stored) == true
             && stored.Holder == delivery.Holder
             && stored.Message.DeliveryCount == delivery.Message.DeliveryCount;
 
-    /// <summary>How a message came into its queue; null if it was published directly to the queue by name.</summary>
+    /// <summary>
+    /// The exchange, routing key and dead-letter history of a message; null if the message was published directly to the queue by
+    /// name.
+    /// </summary>
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
 
@@ -326,20 +341,24 @@ public sealed class QueueEngine
     /// <summary>The virtual host with this name, or null.</summary>
     public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name)?.Info;
 
-    /// <summary>How much of a resource the cluster uses; 0 for a resource that the nodes count.</summary>
+    /// <summary>
+    /// How much of a resource the cluster uses; 0 for connections and channels, which the nodes count themselves.
+    /// </summary>
     public long Used(Resource resource) => _state.VirtualHosts.Used(resource);
 
     /// <summary>How much of a resource a virtual host uses; 0 if there is no such virtual host.</summary>
     public long Used(uint virtualHost, Resource resource) => _state.VirtualHosts.Find(virtualHost)?.Used(resource) ?? 0;
 
     /// <summary>
-    /// The consumer count of each user in a virtual host, by <see cref="User.TagOf"/>. Apply no entry while you read the counts.
+    /// The number of consumers that each user has in a virtual host. The key is <see cref="User.TagOf"/>. Apply no entry while
+    /// you read the counts.
     /// </summary>
     public IReadOnlyDictionary<ulong, int> ConsumersByUser(uint virtualHost) =>
         _state.VirtualHosts.FindOrDeleted(virtualHost).ConsumersByUser;
 
     /// <summary>
-    /// The refusal that a request for more of a resource would get now; the default value if the amount is available.
+    /// Checks whether a virtual host may use more of a resource now. Returns the refusal that a request would get, or the default
+    /// value if the amount is available.
     /// </summary>
     /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>

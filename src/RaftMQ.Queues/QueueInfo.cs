@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues;
 
 /// <summary>The state of a queue at one moment.</summary>
-/// <param name="Id">A queue that is deleted and declared again gets a new id.</param>
+/// <param name="Id">The id of the queue. A queue that is deleted and declared again gets a new id.</param>
 /// <param name="Settings">The effective settings.</param>
 /// <param name="Owner">The session that owns an exclusive queue; otherwise 0.</param>
 /// <param name="NextSequence">The sequence number of the next message; the first is 1.</param>
@@ -14,7 +14,7 @@ public sealed record QueueInfo(
     ulong NextSequence,
     int Consumers)
 {
-    /// <summary>The type and arguments of the queue, with later changes.</summary>
+    /// <summary>The type and arguments of the queue, including the changes that were made after its declaration.</summary>
     public QueueDeclaration Declaration { get; init; } = QueueDeclaration.Default;
 
     /// <summary>The settings that the queue would have without policies.</summary>
@@ -32,7 +32,7 @@ public sealed record QueueInfo(
     /// <summary>Messages that wait for the next consumer.</summary>
     public long Ready { get; init; }
 
-    /// <summary>Messages that a consumer or a receive holds.</summary>
+    /// <summary>Messages that a consumer or a receive request holds.</summary>
     public long Held { get; init; }
 
     /// <summary>Messages whose delay has not ended.</summary>
@@ -47,6 +47,6 @@ public sealed record QueueInfo(
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>What has happened to the messages since the queue was declared.</summary>
+    /// <summary>The numbers of messages that were published, accepted, expired and so on since the queue was declared.</summary>
     public QueueCounters Counters { get; init; }
 }

@@ -9,7 +9,7 @@ namespace RaftMQ.Queues;
 /// <param name="VirtualHost">The id of the virtual host; 0 for the default virtual host.</param>
 public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualHost = 0)
 {
-    /// <summary>The most bytes of a name.</summary>
+    /// <summary>The maximum size of a name, in bytes.</summary>
     public const int MaxBytes = 255;
 
     /// <summary>Whether the name has 1 to 255 bytes of valid UTF-8 without control characters.</summary>

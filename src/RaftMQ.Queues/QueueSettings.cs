@@ -2,20 +2,21 @@ namespace RaftMQ.Queues;
 
 /// <summary>
 /// The effective settings of a queue, which the rules read. <see cref="SettingTable"/> has a row for each setting. The initial
-/// values are the defaults of a native queue, and part of the format: a setting that has its default value takes no bytes.
+/// values are the defaults of a native queue, and they are part of the log format, because a setting that has its default value
+/// is not written.
 /// </summary>
 public sealed record QueueSettings
 {
     /// <summary>All settings with their default values.</summary>
     public static QueueSettings Default { get; } = new();
 
-    /// <summary>A message that has failed this often is parked. 0 means never. Default 10.</summary>
+    /// <summary>The number of failures after which a message is parked or dead-lettered. 0 means never. Default 10.</summary>
     public int MaxFailures { get; init; } = 10;
 
     /// <summary>The delay after the first failure, in milliseconds. 0 means no delay after any failure. Default 1,000.</summary>
     public long RetryDelayMs { get; init; } = 1_000;
 
-    /// <summary>Each further failure multiplies the delay by this factor. 1 to 10. Default 2.</summary>
+    /// <summary>The factor by which each further failure multiplies the retry delay. 1 to 10. Default 2.</summary>
     public int RetryFactor { get; init; } = 2;
 
     /// <summary>The longest delay after a failure, in milliseconds. Default ten minutes.</summary>
@@ -34,19 +35,21 @@ public sealed record QueueSettings
     public bool AutoDelete { get; init; }
 
     /// <summary>
-    /// The queue is deleted after this time without consumers and without use, in milliseconds; 0 means never. Default 0.
+    /// How long the queue may be unused and without consumers before it is deleted, in milliseconds; 0 means forever. Default 0.
     /// </summary>
     public long ExpiresUnusedMs { get; init; }
 
     /// <summary>How long the ids of published messages are remembered, in milliseconds; 0 means not at all. Default 0.</summary>
     public long DeduplicationWindowMs { get; init; }
 
-    /// <summary>The most waiting (ready, delayed and isolated) messages. Null means no limit. Default null.</summary>
+    /// <summary>
+    /// The maximum number of waiting (ready, delayed and isolated) messages. Null means no limit. Default null.
+    /// </summary>
     public long? MaxMessages { get; init; }
 
     /// <summary>
-    /// The most bytes of all waiting messages together, counting exchange, routing key, properties and body. Null means no limit.
-    /// Default null.
+    /// The maximum size of all waiting messages together, in bytes. The size includes exchange, routing key, properties and body.
+    /// Null means no limit. Default null.
     /// </summary>
     public long? MaxBytes { get; init; }
 
@@ -59,25 +62,28 @@ public sealed record QueueSettings
     /// </summary>
     public DeadLetterTarget? DeadLetters { get; init; }
 
-    /// <summary>Selects the defaults and rules that the queue follows.</summary>
+    /// <summary>The type of the queue, which selects the defaults and rules that the queue follows.</summary>
     public QueueType Type { get; init; }
 
     /// <summary>Which returns of a delivered message count as failures.</summary>
     public FailureCounting CountedFailures { get; init; }
 
     /// <summary>
-    /// Whether a message is delivered alone once it has reached half of <see cref="MaxFailures"/>. Default true.
+    /// Whether a message that has failed half of <see cref="MaxFailures"/> times is delivered alone, so that other messages
+    /// cannot fail with it. Default true.
     /// </summary>
     public bool IsolatePoison { get; init; } = true;
 
-    /// <summary>Whether a message that this full queue refuses is also withheld from all other queues. Default true.</summary>
+    /// <summary>
+    /// Whether no other queue gets a message if this queue refuses the message because it is full. Default true.
+    /// </summary>
     public bool AllOrNone { get; init; } = true;
 
     /// <summary>What happens to a dead letter that has no route, or whose target is full.</summary>
     public DeadLetterStrategy DeadLetterStrategy { get; init; }
 
     /// <summary>
-    /// The most parked messages. Above this limit, the oldest parked message is dropped. Default null, no limit.
+    /// The maximum number of parked messages. Above this limit, the oldest parked message is dropped. Default null, no limit.
     /// </summary>
     public long? MaxParked { get; init; }
 

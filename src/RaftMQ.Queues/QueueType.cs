@@ -16,11 +16,14 @@ public enum QueueType : byte
 /// <summary>Which returns of a delivered message count as failures. The numbers are part of the log format.</summary>
 public enum FailureCounting : byte
 {
-    /// <summary>A reported failure, a <c>basic.reject</c> with requeue, the end of a lease, and a lost connection.</summary>
+    /// <summary>
+    /// Only these count: a reported failure, a <c>basic.reject</c> with requeue, an expired lease, and a lost connection.
+    /// </summary>
     Failures = 0,
 
     /// <summary>
-    /// All of <see cref="Failures"/>, and also a release, a <c>basic.nack</c> with requeue, a closed channel and a lost node.
+    /// Everything that <see cref="Failures"/> counts, and also a released message, a <c>basic.nack</c> with requeue, a closed
+    /// channel and a lost node.
     /// </summary>
     AllReturns = 1,
 

@@ -3,12 +3,12 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Receipts in their encoded form, so that reading a settle allocates nothing. Each position is stored as the difference from the
-/// previous position: 2 to 4 bytes per receipt if the receipts are in order.
+/// Receipts in their encoded form, so that reading a settle request allocates nothing. Each position is stored as the difference
+/// from the previous position: 2 to 4 bytes per receipt if the receipts are in order.
 /// </summary>
 public readonly struct ReceiptList
 {
-    /// <summary>The most receipts of one settle.</summary>
+    /// <summary>The maximum number of receipts in one settle request.</summary>
     public const int MaxReceipts = 10_000;
 
     private ReceiptList(ReadOnlyMemory<byte> encoded, int count) => (Encoded, Count) = (encoded, count);

@@ -8,8 +8,8 @@ namespace RaftMQ.Queues;
 public readonly record struct RunInfo(uint Node, uint Id, ulong Nonce, ulong LastBatch, bool HasEnded)
 {
     /// <summary>
-    /// The leader ends the run when it has not heard from the node for this time. The node chooses the time, because only the
-    /// node knows when it closes its connections.
+    /// The timeout of the run, in milliseconds. The leader ends the run when it has not heard from the node for this time. The
+    /// node chooses the timeout, because only the node knows how soon it closes its client connections.
     /// </summary>
     public uint LostAfterMs { get; init; }
 }

@@ -8,13 +8,18 @@ public enum SettleOutcome : byte
     /// <summary>The message was processed, and is removed.</summary>
     Accept = 1,
 
-    /// <summary>The hold gets a new deadline. A hold without a deadline stays unlimited.</summary>
+    /// <summary>
+    /// The lease of the message gets a new deadline. If the message is held without a deadline, nothing changes.
+    /// </summary>
     Extend = 2,
 
     /// <summary>The message returns to its position. No failure is counted, unless the queue counts all returns.</summary>
     Release = 3,
 
-    /// <summary>The message returns to its position. It never left the node, so it does not count as redelivered.</summary>
+    /// <summary>
+    /// The message returns to its position. The node never sent the message to the client, so the message does not count as
+    /// redelivered.
+    /// </summary>
     Unseen = 4,
 
     /// <summary>

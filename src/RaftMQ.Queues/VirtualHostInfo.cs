@@ -16,8 +16,8 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     public bool IsDeleted { get; init; }
 
     /// <summary>
-    /// Increases by one when a publish with this <see cref="Entries.Request.Epoch"/> is refused for lack of space. The value may
-    /// wrap.
+    /// A counter that keeps pipelined publishes in order. The counter increases by one when a publish that carries the current
+    /// value as its <see cref="Entries.Request.Epoch"/> is refused for lack of space. The value may wrap.
     /// </summary>
     public uint Epoch { get; init; }
 }

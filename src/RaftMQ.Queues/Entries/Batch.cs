@@ -11,7 +11,8 @@ namespace RaftMQ.Queues.Entries;
 public readonly struct Batch
 {
     /// <summary>
-    /// The most batches of one run that are sent but not yet applied. Cutting an entry uses up this many batch numbers.
+    /// The maximum number of batches of one run that are sent but not yet applied. When an entry is cut (stopped at its work
+    /// limit), the engine skips this many following batch numbers.
     /// </summary>
     public const int MaxInFlight = 64;
 
@@ -75,8 +76,8 @@ public readonly struct Batch
     public Enumerator GetEnumerator() => new(_payload, isChecked: true);
 
     /// <summary>
-    /// The requests in order, each with the user who sent it. The name is empty for a node's own request. Names are only for
-    /// reports: applying never depends on them.
+    /// The requests in order, each with the user who sent it. The name is empty for a node's own request. User names appear only
+    /// in reports; the result of a request never depends on them.
     /// </summary>
     public IEnumerable<(Request Request, Utf8Text User)> WithUsers()
     {

@@ -7,16 +7,16 @@ namespace RaftMQ.Queues.Entries;
 /// <summary>Packs requests of one node into log entries.</summary>
 public sealed class BatchWriter
 {
-    /// <summary>The most requests of a batch.</summary>
+    /// <summary>The maximum number of requests of a batch.</summary>
     public const int MaxRequests = 1_024;
 
-    /// <summary>The usual limit for a batch of several requests: 256 KiB.</summary>
+    /// <summary>The default size limit for a batch of several requests: 256 KiB.</summary>
     public const int DefaultMaxBytes = 256 * 1024;
 
-    /// <summary>The most bytes that an entry with a single request adds to the size of that request.</summary>
+    /// <summary>The maximum number of bytes by which an entry with a single request is larger than that request.</summary>
     public const int OverheadBytes = Batch.HeaderBytes + UserPrefixBytes + MaxUserBytes + MaxLengthBytes;
 
-    /// <summary>The most bytes of the name of a user, in UTF-8.</summary>
+    /// <summary>The maximum size of a user name, in bytes of UTF-8.</summary>
     public const int MaxUserBytes = byte.MaxValue;
 
     private const int UserPrefixBytes = 2;
@@ -32,7 +32,7 @@ public sealed class BatchWriter
     public BatchWriter() => _writer.Bytes(Header);
 
     /// <summary>
-    /// The most bytes of a batch of several requests. A larger request has a batch of its own. Default 256 KiB.
+    /// The maximum size of a batch of several requests, in bytes. A larger request has a batch of its own. Default 256 KiB.
     /// </summary>
     public int MaxBytes { get; init; } = DefaultMaxBytes;
 
@@ -73,7 +73,7 @@ public sealed class BatchWriter
         return true;
     }
 
-    /// <summary>The payload of the batch. The writer is empty afterwards.</summary>
+    /// <summary>Completes the batch and returns its payload. The writer is empty afterwards.</summary>
     /// <param name="run">The run of this node, from 1.</param>
     /// <param name="number">The sequence number of the batch in its run, from 1.</param>
     public byte[] Complete(uint run, ulong number)
@@ -87,7 +87,7 @@ public sealed class BatchWriter
         return payload;
     }
 
-    /// <summary>The payload of an entry that belongs to no run.</summary>
+    /// <summary>Encodes one operation as the payload of an entry that belongs to no run.</summary>
     /// <param name="operation">An <see cref="OpenRun"/>, <see cref="EndRun"/>, <see cref="AdvanceTime"/>,
     /// <see cref="RouteDeadLetters"/> or <see cref="ChangeLimits"/>.</param>
     public static byte[] Alone<T>(in T operation)

@@ -1,8 +1,8 @@
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>
-/// What a client published. The content is a slice of a log entry, and the engine never copies it: a <see cref="Message"/> stores
-/// the location of the slice.
+/// The exchange, routing key, properties and body that a client published. The content is a slice of a log entry, and the engine
+/// never copies it: a <see cref="Message"/> stores the location of the slice.
 /// </summary>
 /// <param name="Exchange">The name of the exchange, at most 255 bytes; empty for the default exchange.</param>
 /// <param name="RoutingKey">The routing key, at most 255 bytes.</param>
@@ -11,13 +11,13 @@ public readonly record struct MessageContent(
     ReadOnlyMemory<byte> RoutingKey,
     ReadOnlyMemory<byte> Body)
 {
-    /// <summary>The most bytes of a body: 16 MiB.</summary>
+    /// <summary>The maximum size of a body: 16 MiB.</summary>
     public const int MaxBodyBytes = 16 * 1024 * 1024;
 
-    /// <summary>The most bytes of the encoded properties. AMQP clients can send half this size.</summary>
+    /// <summary>The maximum size of the encoded properties, in bytes. AMQP clients can send only half this size.</summary>
     public const int MaxPropertyBytes = 256 * 1024;
 
-    /// <summary>The most bytes of the whole content: body, properties, exchange and routing key.</summary>
+    /// <summary>The maximum size of the whole content (body, properties, exchange and routing key), in bytes.</summary>
     public const int MaxBytes = MaxBodyBytes + MaxPropertyBytes + 1024;
 
     /// <summary>AMQP's encoded properties. The engine does not read them.</summary>
@@ -41,7 +41,9 @@ public readonly record struct MessageContent(
     /// <summary>Where the content begins in the payload that it was read from.</summary>
     internal int Offset { get; private init; }
 
-    /// <summary>The content of a message for one queue of the default virtual host, through the default exchange.</summary>
+    /// <summary>
+    /// Creates the content of a message that goes through the default exchange to one queue of the default virtual host.
+    /// </summary>
     public static MessageContent For(QueueName queue, ReadOnlyMemory<byte> body) => new(default, queue.Utf8, body);
 
     /// <summary>Reads the content of a message from its slice of the log.</summary>

@@ -29,7 +29,7 @@ internal sealed class NumberedValues : SortedList<byte, long?>
         writer.Byte(0);
     }
 
-    /// <param name="rangeOf">The range of the value with this number.</param>
+    /// <param name="rangeOf">Returns the allowed range for the setting or limit with the given enum number.</param>
     public static NumberedValues Read(ref PayloadReader reader, Func<byte, ValueRange> rangeOf)
     {
         var values = new NumberedValues();

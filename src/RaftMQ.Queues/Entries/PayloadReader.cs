@@ -53,7 +53,7 @@ internal ref struct PayloadReader
         return value == 1;
     }
 
-    /// <summary>A number from 0 to <paramref name="max"/>.</summary>
+    /// <summary>Reads a number from 0 to <paramref name="max"/>.</summary>
     public long Number(long max)
     {
         ulong value = Unsigned();
@@ -67,7 +67,7 @@ internal ref struct PayloadReader
         return (long)(value >> 1) ^ -(long)(value & 1);
     }
 
-    /// <summary>A number of up to 32 bits that was written as a <see cref="PayloadWriter.Number"/>.</summary>
+    /// <summary>Reads a number of up to 32 bits that was written as a <see cref="PayloadWriter.Number"/>.</summary>
     public uint SmallNumber() => (uint)Number(uint.MaxValue);
 
     public uint UInt32() => Take(sizeof(uint)) is { Length: > 0 } taken ? BinaryPrimitives.ReadUInt32LittleEndian(taken) : 0;
@@ -84,7 +84,9 @@ internal ref struct PayloadReader
 
     public Utf8Text Text() => new(ShortBytes());
 
-    /// <summary>Returns a copy, so that the table does not keep the memory of the whole entry alive.</summary>
+    /// <summary>
+    /// Reads a field table. The bytes are copied, so that the table does not keep the memory of the whole entry alive.
+    /// </summary>
     public FieldTable Table(int maxBytes) => new(Bytes((int)Number(maxBytes)).ToArray());
 
     public string String(int maxBytes = byte.MaxValue)

@@ -36,14 +36,14 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);
 
-    /// <summary>A number that is not negative.</summary>
+    /// <summary>Writes a number that is not negative.</summary>
     public void Number(long value)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(value);
         Unsigned((ulong)value);
     }
 
-    /// <summary>A signed number in zigzag encoding, which is short for values near 0.</summary>
+    /// <summary>Writes a signed number in zigzag encoding, which is short for values near 0.</summary>
     public void SignedNumber(long value) => Unsigned((ulong)((value << 1) ^ (value >> 63)));
 
     public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(sizeof(uint)), value);
@@ -52,7 +52,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Bytes(ReadOnlySpan<byte> value) => value.CopyTo(Reserve(value.Length));
 
-    /// <summary>At most 255 bytes, with a length prefix.</summary>
+    /// <summary>Writes at most 255 bytes, with a length prefix.</summary>
     public void ShortBytes(ReadOnlySpan<byte> value)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, byte.MaxValue);
@@ -62,14 +62,14 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Text(Utf8Text text) => ShortBytes(text.Bytes.Span);
 
-    /// <summary>A field table, with a length prefix.</summary>
+    /// <summary>Writes a field table, with a length prefix.</summary>
     public void Table(FieldTable table)
     {
         Number(table.Encoded.Length);
         Bytes(table.Encoded.Span);
     }
 
-    /// <summary>A text in UTF-8, with a length prefix.</summary>
+    /// <summary>Writes a text in UTF-8, with a length prefix.</summary>
     public void String(string text)
     {
         int bytes = Encoding.UTF8.GetByteCount(text);
@@ -77,7 +77,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         Encoding.UTF8.GetBytes(text, Reserve(bytes));
     }
 
-    /// <summary>A flag, and then the text if there is one.</summary>
+    /// <summary>Writes a flag that says whether there is a text, and then the text if there is one.</summary>
     public void OptionalString(string? text)
     {
         Flag(text is not null);
@@ -95,7 +95,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     private void Unsigned(ulong value)
     {
-        // Nearly all numbers of a snapshot are small.
+        // Fast path for one byte: nearly all numbers in a snapshot are small.
         if (value < 0x80 && Count < _bytes.Length)
         {
             _bytes[Count++] = (byte)value;

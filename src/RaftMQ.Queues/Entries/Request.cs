@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Entries;
 /// </summary>
 public readonly struct Request
 {
-    /// <summary>The most bytes of an idempotency key.</summary>
+    /// <summary>The maximum size of an idempotency key, in bytes.</summary>
     public const int MaxKeyBytes = 255;
 
     private const byte HasKey = 1;
@@ -33,9 +33,9 @@ public readonly struct Request
     public ReadOnlyMemory<byte> Key { get; }
 
     /// <summary>
-    /// Keeps the order of publishes that are in flight together (docs/decisions/0036). The publish is refused with
-    /// <see cref="Results.Refusal.StaleEpoch"/> unless this value equals the <see cref="VirtualHostInfo.Epoch"/> of its virtual
-    /// host. Null disables the check.
+    /// The epoch that the publisher expects its virtual host to have. The epoch keeps pipelined publishes in order
+    /// (docs/decisions/0036). The publish is refused with <see cref="Results.Refusal.StaleEpoch"/> unless this value equals the
+    /// <see cref="VirtualHostInfo.Epoch"/> of its virtual host. Null disables the check.
     /// </summary>
     public uint? Epoch { get; private init; }
 

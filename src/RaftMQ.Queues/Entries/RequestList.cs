@@ -10,7 +10,10 @@ public sealed class RequestList
 {
     private const int InitialBytes = 4 * 1024;
 
-    /// <summary>Kept small, because no limit counts the buffers of an empty list.</summary>
+    /// <summary>
+    /// The maximum size of a buffer that the list keeps for reuse. The size is small, because no memory limit counts the buffers
+    /// of an empty list.
+    /// </summary>
     private const int LargestKeptBytes = 64 * 1024;
 
     private readonly PayloadWriter _requests = new(InitialBytes, LargestKeptBytes);
@@ -58,7 +61,7 @@ public sealed class RequestList
         return reader.Since(start).Span;
     }
 
-    /// <summary>Reads what <see cref="Complete"/> returned.</summary>
+    /// <summary>Reads the requests from the bytes that <see cref="Complete"/> returned.</summary>
     public static IEnumerable<Request> Read(ReadOnlyMemory<byte> requests)
     {
         var each = new Batch.Enumerator(requests, isChecked: true, start: 0);

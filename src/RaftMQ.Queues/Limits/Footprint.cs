@@ -7,29 +7,35 @@ namespace RaftMQ.Queues;
 /// </summary>
 internal static class Footprint
 {
-    /// <summary>A message in one queue. It counts as if it were delivered, so that deliveries never grow the state.</summary>
+    /// <summary>
+    /// The bytes for one message in one queue. A ready message counts as much as a delivered message, so that a delivery never
+    /// increases the size of the state.
+    /// </summary>
     public const int Message = 128;
 
-    /// <summary>The pages of a short queue are partly empty, so each of its first messages counts this much more.</summary>
+    /// <summary>
+    /// The extra bytes for each of the first messages of a queue. They cover the partly empty pages of a short queue.
+    /// </summary>
     public const int EarlyMessage = 256;
 
-    /// <summary>How many messages of a queue count as <see cref="EarlyMessage"/>.</summary>
+    /// <summary>The number of messages in each queue that get the extra bytes of <see cref="EarlyMessage"/>.</summary>
     public const int EarlyMessages = 32;
 
     /// <summary>
-    /// The reference from a message to its <see cref="Origin"/>. The origin itself counts once for consecutive messages that
-    /// share it.
+    /// The bytes for the reference from a message to its <see cref="Origin"/>. The origin itself counts once for consecutive
+    /// messages that share it.
     /// </summary>
     public const int OriginReference = 32;
 
-    /// <summary>The reference count of a body that several messages share.</summary>
+    /// <summary>The bytes for the reference count of a body that several messages share.</summary>
     public const int SharedBody = 48;
 
-    /// <summary>A queue without its names.</summary>
+    /// <summary>The bytes for a queue, not counting its name and the names in its settings.</summary>
     public const int Queue = 2_732;
 
     /// <summary>
-    /// The settings that an AMQP queue derives from its arguments. In addition, the bytes of the arguments count twice.
+    /// The bytes for the settings that an AMQP queue derives from its arguments. In addition, the bytes of the arguments count
+    /// twice.
     /// </summary>
     public const int QueueArguments = 640;
 
@@ -38,39 +44,45 @@ internal static class Footprint
     /// </summary>
     public const int QueueSettings = 512;
 
-    /// <summary>One setting from <c>/v1</c>.</summary>
+    /// <summary>The bytes for each queue setting that was set through <c>/v1</c>.</summary>
     public const int QueueSetting = 64;
 
     public const int Consumer = 400;
 
-    /// <summary>The indexes that a queue has while it has consumers.</summary>
+    /// <summary>
+    /// The extra bytes for the first consumer of a queue. They cover the indexes that a queue has only while it has consumers.
+    /// </summary>
     public const int FirstConsumer = 700;
 
-    /// <summary>An idempotency key or a deduplication id.</summary>
+    /// <summary>The bytes for an idempotency key or a deduplication id.</summary>
     public const int Key = 64;
 
-    /// <summary>A generation of keys. Counts once for each virtual host that has keys in the generation.</summary>
+    /// <summary>
+    /// The fixed bytes for a group of keys that are about equally old and are evicted together (a generation). These bytes count
+    /// once for each virtual host that has keys in the group.
+    /// </summary>
     public const int KeyGeneration = 768;
 
     public const int Exchange = 1_200;
 
     public const int Binding = 640;
 
-    /// <summary>A word of the routing key of a binding, or one of its arguments.</summary>
+    /// <summary>The bytes for each word in the routing key of a binding, and for each argument of the binding.</summary>
     public const int BindingPart = 130;
 
-    /// <summary>In addition to their fixed cost, exchanges and bindings count this much for each encoded byte.</summary>
+    /// <summary>The extra bytes that an exchange or a binding counts for each byte of its encoded form.</summary>
     public const int PerEncodedByte = 4;
 
     public const int Policy = 2_048;
 
-    /// <summary>A virtual host with its predefined exchanges.</summary>
+    /// <summary>The bytes for a virtual host with its predefined exchanges.</summary>
     public const int VirtualHost = 8_192;
 }
 
 /// <summary>
-/// What a request needs memory for. The value says how many 64ths of its memory the virtual host must have left afterwards. So
-/// when publishes are refused, dead letters still move, and consumers can still declare their queues and subscribe.
+/// The purpose for which a request needs memory. The numeric value is a reserve: after the request, this many 64ths of the
+/// virtual host's memory must still be free. Publishes need the largest reserve, so they are refused first. Dead letters can then
+/// still move, and consumers can still declare their queues and subscribe.
 /// </summary>
 internal enum Growth
 {

@@ -26,7 +26,7 @@ public enum Resource : byte
     /// <summary>The bytes of messages in the log. A body counts once, however many queues have it.</summary>
     Bytes = 6,
 
-    /// <summary>Policies of all priorities.</summary>
+    /// <summary>Policies and operator policies.</summary>
     Policies = 7,
 
     /// <summary>The message ids that queues remember to find duplicates.</summary>
@@ -47,7 +47,8 @@ public enum Resource : byte
 
 /// <summary>One row of the table of resources. Checks, errors, the overview and the APIs are derived from this table.</summary>
 /// <param name="Unit">The plural noun for messages to users, as in "10 queues".</param>
-/// <param name="ClusterLimit">The cluster-wide limit; <see cref="EngineLimit.None"/> if the nodes count the resource.</param>
+/// <param name="ClusterLimit">The cluster-wide limit; <see cref="EngineLimit.None"/> if the nodes count the resource, and not the
+/// engine.</param>
 /// <param name="IsSpace">Whether publishes need the resource, and consuming messages frees it.</param>
 public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit ClusterLimit, bool IsSpace = false)
 {

@@ -14,7 +14,7 @@ public sealed class ResourceLimits : IEquatable<ResourceLimits>
     /// <summary>No limit, or no change.</summary>
     public static ResourceLimits None { get; } = new([]);
 
-    /// <summary>The values that a limit may have. 0 allows nothing.</summary>
+    /// <summary>The values that a limit may have. A limit of 0 forbids any use of the resource.</summary>
     public static ValueRange Range { get; } = new(0, EngineLimits.Highest, MayBeNull: true);
 
     /// <summary>The resources that have a value here, in the order of <see cref="Resource"/>.</summary>
@@ -33,7 +33,7 @@ public sealed class ResourceLimits : IEquatable<ResourceLimits>
         return new ResourceLimits(values);
     }
 
-    /// <summary>These limits after a change.</summary>
+    /// <summary>Returns a copy of these limits with a change applied.</summary>
     public ResourceLimits After(ResourceLimits change) =>
         new(Copy(_values.Where(pair => !change._values.ContainsKey(pair.Key)).Concat(change._values)
             .Where(pair => pair.Value is not null)));

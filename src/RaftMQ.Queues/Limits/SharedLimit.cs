@@ -26,9 +26,12 @@ public static class SharedLimit
 {
     private const int Tenth = 10;
 
-    /// <summary>The most that one tenant may use: what the other tenants leave free, minus a tenth (rounded down).</summary>
+    /// <summary>
+    /// The maximum amount that one tenant may use. This is the amount that the other tenants leave free, minus a tenth of that
+    /// amount (rounded down).
+    /// </summary>
     /// <param name="limit">The limit of all tenants together.</param>
-    /// <param name="usedByOthers">What all other tenants use. The amount may exceed a limit that was lowered.</param>
+    /// <param name="usedByOthers">The amount that all other tenants use. The amount may exceed a limit that was lowered.</param>
     public static long ShareOf(long limit, long usedByOthers)
     {
         long left = Math.Max(limit - usedByOthers, 0);

@@ -31,6 +31,8 @@ public static class Work
     /// <summary>Comparing a header, following a binding, or removing a word of a topic pattern.</summary>
     public const int Comparison = 2;
 
-    /// <summary>Comparing a header costs one more step for this many bytes of its name and value.</summary>
+    /// <summary>
+    /// The number of bytes that cost one more step, for example in the name and value of a header that is compared.
+    /// </summary>
     public const int BytesPerStep = 128;
 }

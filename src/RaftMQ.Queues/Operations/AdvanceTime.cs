@@ -6,7 +6,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Executes what is due at the log time of the entry, and continues work that earlier requests left unfinished.
+/// Handles the deadlines that have passed at the log time of the entry, such as expired leases and messages. Also continues work
+/// that earlier requests left unfinished.
 /// </summary>
 public readonly record struct AdvanceTime : IOperation<AdvanceTime>
 {

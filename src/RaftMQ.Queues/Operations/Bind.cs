@@ -16,7 +16,7 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="RoutingKey">The routing key, or the pattern for a topic exchange.</param>
 public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation<Bind>
 {
-    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
     /// <summary>Whether the target is an exchange.</summary>

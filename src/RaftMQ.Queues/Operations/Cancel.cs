@@ -22,7 +22,7 @@ public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperatio
 
     string? IOperation.QueueText => null;
 
-    // A connection can only name its own consumers.
+    // No permission is needed, because a connection can only refer to its own consumers.
     string? IOperation.MissingPermission(IRights rights) => null;
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;

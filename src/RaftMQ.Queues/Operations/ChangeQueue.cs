@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// Changes settings of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest messages.
-/// An empty change counts as a use of the queue.
+/// A change that names no setting only marks the queue as used, which delays its expiry.
 /// </summary>
 /// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation<ChangeQueue>
@@ -25,7 +25,7 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
 
     string? IOperation.QueueText => Queue.ToString();
 
-    // An empty change is a passive declaration.
+    // An empty change stands for AMQP's passive declaration, which needs no configure permission.
     string? IOperation.MissingPermission(IRights rights) => Changes.IsEmpty
         ? rights.MissingVirtualHost(Queue.VirtualHost)
         : rights.MissingToConfigure(Queue, Changes.ApplyTo(QueueSettings.Default));

@@ -10,7 +10,10 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<CreateVirtualHost>
 {
-    /// <summary>Classic or quorum sets <see cref="VirtualHostInfo.DefaultQueueType"/>. Native keeps the current value.</summary>
+    /// <summary>
+    /// The new <see cref="VirtualHostInfo.DefaultQueueType"/>: classic or quorum. The value Native keeps the current default
+    /// type.
+    /// </summary>
     public QueueType DefaultQueueType { get; init; }
 
     /// <inheritdoc/>
@@ -40,7 +43,7 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) =>
         new(reader.Text()) { DefaultQueueType = (QueueType)reader.Number((long)QueueType.Quorum) };
 
-    /// <summary>A new or existing virtual host after this operation.</summary>
+    /// <summary>Returns a copy of a new or existing virtual host, with the default queue type of this operation.</summary>
     internal VirtualHostInfo ApplyTo(VirtualHostInfo host) =>
         DefaultQueueType == QueueType.Native ? host : host with { DefaultQueueType = DefaultQueueType };
 }

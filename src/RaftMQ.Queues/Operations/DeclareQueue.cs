@@ -19,13 +19,16 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     {
     }
 
-    /// <summary>The settings without any policy.</summary>
+    /// <summary>The settings that the queue has if no policy applies.</summary>
     public QueueSettings Settings => Declaration.Settings;
 
     /// <summary>Whether the request is refused if the queue exists, with any settings.</summary>
     public bool MustBeNew { get; init; }
 
-    /// <summary>Whether the request is refused if the queue is missing. RabbitMQ checks arguments only for a new queue.</summary>
+    /// <summary>
+    /// Whether the request is refused if the queue is missing. Used when the declaration may not create a queue, for example with
+    /// invalid arguments: RabbitMQ validates arguments only when it creates the queue.
+    /// </summary>
     public bool MustExist { get; init; }
 
     /// <inheritdoc/>

@@ -22,7 +22,7 @@ public readonly record struct EndSession(uint Session, bool Lost) : IOperation<E
 
     string? IOperation.QueueText => null;
 
-    // A connection can only name its own session.
+    // No permission is needed, because a connection can only refer to its own session.
     string? IOperation.MissingPermission(IRights rights) => null;
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;

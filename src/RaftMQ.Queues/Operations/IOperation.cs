@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>
 /// The operation of a request. <see cref="Request.Encode"/> writes it, and <see cref="Request.ReadOperation"/> reads it. No
-/// member has a default, so the compiler reports a trait that a new operation omits (docs/decisions/0038).
+/// member has a default implementation, so the compiler reports each member that a new operation omits (docs/decisions/0038).
 /// </summary>
 public interface IOperation
 {
@@ -17,7 +17,9 @@ public interface IOperation
     /// <summary>Whether the operation stores something for a long time. A node with a full disk refuses the operation.</summary>
     bool NeedsSpace { get; }
 
-    /// <summary>The virtual host that is charged for the request and its idempotency key; 0 by default.</summary>
+    /// <summary>
+    /// The id of the virtual host whose limits the request and its idempotency key count towards; 0 by default.
+    /// </summary>
     uint ChargedVirtualHost { get; }
 
     /// <summary>The queue or routing key that <c>raftmq inspect</c> and reports of failed entries show; null for none.</summary>
@@ -28,17 +30,19 @@ public interface IOperation
     /// </summary>
     string? MissingPermission(IRights rights);
 
-    /// <summary>What the audit log records. Only called if <see cref="OperationTraits.IsAudited"/>.</summary>
+    /// <summary>
+    /// Describes the executed operation for the audit log. Only called if <see cref="OperationTraits.IsAudited"/>.
+    /// </summary>
     AuditedChange ChangeOf(in RequestResult result);
 
     /// <summary>Writes the fields, without the kind.</summary>
     internal void Write(PayloadWriter writer);
 
-    /// <summary>Calls the rule of the operation.</summary>
+    /// <summary>Executes the operation by calling its method in the given rules.</summary>
     internal RequestResult Execute(RequestRules rules);
 }
 
-/// <summary>The members that are needed before an operation has been read.</summary>
+/// <summary>The static members of an operation type. They are needed before an instance has been decoded.</summary>
 internal interface IOperation<TSelf> : IOperation
     where TSelf : struct, IOperation<TSelf>
 {
@@ -49,10 +53,10 @@ internal interface IOperation<TSelf> : IOperation
 }
 
 /// <summary>The properties that all operations of one kind share.</summary>
-/// <param name="KeyedResult">The result that an idempotency key remembers. Null if the operation allows no key, because
-/// repeating the operation is harmless.</param>
-/// <param name="IsAudited">Whether the audit log records the operation: true if a client uses it to change more than single
-/// messages and consumers.</param>
+/// <param name="KeyedResult">The kind of result that is stored with an idempotency key. Null if the operation allows no key,
+/// because repeating the operation is harmless.</param>
+/// <param name="IsAudited">Whether the audit log records the operation. True for operations that clients send, unless the
+/// operation changes only single messages or consumers.</param>
 public readonly record struct OperationTraits(Placement Placement, ResultKind? KeyedResult, bool IsAudited)
 {
     /// <summary>Whether a request with the operation may have an idempotency key.</summary>
@@ -68,7 +72,7 @@ public enum Placement : byte
     /// <summary>In a batch of a run.</summary>
     InRun,
 
-    /// <summary>Alone in an entry of run 0.</summary>
+    /// <summary>As the only request of an entry that belongs to no run (run id 0).</summary>
     Alone,
 
     /// <summary>

@@ -43,7 +43,9 @@ public enum OperationKind : byte
 #pragma warning restore CS1591
 }
 
-/// <summary>Maps the kind in a log entry to the type of the operation. Only <see cref="ReadBoxed"/> boxes.</summary>
+/// <summary>
+/// Maps the kind in a log entry to the type of the operation. Only <see cref="ReadBoxed"/> allocates an object for the operation.
+/// </summary>
 internal abstract class OperationType(OperationTraits traits)
 {
     private static readonly OperationType?[] _byKind = [.. Enumerable.Range(0, byte.MaxValue + 1)
@@ -51,7 +53,7 @@ internal abstract class OperationType(OperationTraits traits)
 
     public OperationTraits Traits { get; } = traits;
 
-    /// <summary>Null if this program does not know the kind.</summary>
+    /// <summary>Returns the type for a kind, or null if this program does not know the kind.</summary>
     public static OperationType? Find(OperationKind kind) => _byKind[(byte)kind];
 
     public static T Read<T>(ref PayloadReader reader)

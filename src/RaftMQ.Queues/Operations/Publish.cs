@@ -47,9 +47,9 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     public bool MustRoute { get; init; }
 
     /// <summary>
-    /// Whether the other queues get the message if one queue is full, unless the full queue has
-    /// <see cref="QueueSettings.AllOrNone"/>. The result then names the <see cref="RequestResult.FullQueue"/>. Not allowed in a
-    /// transaction.
+    /// Whether the other queues still get the message if one queue is full. The result then names the
+    /// <see cref="RequestResult.FullQueue"/>. The flag has no effect if the full queue has <see cref="QueueSettings.AllOrNone"/>.
+    /// Not allowed in a transaction.
     /// </summary>
     public bool MayBePartial { get; init; }
 

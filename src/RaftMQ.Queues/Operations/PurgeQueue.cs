@@ -12,7 +12,9 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IOperation<PurgeQueue>
 {
-    /// <summary>0 in the first request. To continue, pass the queue id from the first result.</summary>
+    /// <summary>
+    /// The id of the queue if this request continues a purge; copy the id from the first result. 0 in the first request.
+    /// </summary>
     public uint QueueId { get; init; }
 
     /// <summary>Only messages with a lower sequence number are removed. 0 selects all current messages.</summary>

@@ -6,15 +6,18 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Delivers messages on request: one isolated message, or the first ready messages.</summary>
-/// <param name="MaxMessages">The most messages, 1 to 1,000.</param>
+/// <param name="MaxMessages">The maximum number of messages to deliver, 1 to 1,000.</param>
 /// <param name="LeaseMs">How long the messages are held, in milliseconds. With <see cref="RemoveAtDeadline"/>, 0 means as long as
 /// an idempotency key is remembered. Otherwise 0 means forever, which needs a <see cref="Consumer"/>.</param>
 public readonly record struct Receive(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Receive>
 {
-    /// <summary>The most messages of one receive.</summary>
+    /// <summary>The maximum number of messages for one receive request.</summary>
     public const int HighestMaxMessages = 1_000;
 
-    /// <summary>The most bytes of content; the first message may be larger. 0 for no limit.</summary>
+    /// <summary>
+    /// The maximum total size of the delivered messages, in bytes. The first message is delivered even if it is larger. 0 for no
+    /// limit.
+    /// </summary>
     public long MaxBytes { get; init; }
 
     /// <summary>Whether the messages are removed, and not returned, at the deadline.</summary>
@@ -22,14 +25,16 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
 
     /// <summary>
     /// The id, within the run of the batch, of a new consumer that holds the messages. This consumer gets no further deliveries,
-    /// and exists as long as it holds a message. With 0, the receive itself is the holder.
+    /// and exists as long as it holds a message. With 0, the receive request itself is the holder.
     /// </summary>
     public uint Consumer { get; init; }
 
     /// <summary>The id of the receiving session within the run of the batch; 0 for none.</summary>
     public uint Session { get; init; }
 
-    /// <summary>The user who is charged for the consumer, as <see cref="Users.User.TagOf"/>; 0 for none.</summary>
+    /// <summary>
+    /// The user whose share the consumer counts towards, as a tag from <see cref="Users.User.TagOf"/>; 0 for none.
+    /// </summary>
     public ulong User { get; init; }
 
     /// <inheritdoc/>

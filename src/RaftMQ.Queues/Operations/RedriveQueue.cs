@@ -13,7 +13,9 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
 public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : IOperation<RedriveQueue>
 {
-    /// <summary>0 in the first request. To continue, pass the queue id from the first result.</summary>
+    /// <summary>
+    /// The id of the queue if this request continues a redrive; copy the id from the first result. 0 in the first request.
+    /// </summary>
     public uint QueueId { get; init; }
 
     /// <summary>Only messages with a lower sequence number are redriven. 0 selects all current messages.</summary>
@@ -22,7 +24,10 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     /// <summary>True sends ready dead letters back to their source queues. False makes parked messages ready.</summary>
     public bool ToSource { get; init; }
 
-    /// <summary>0 in the first request. To continue, pass <see cref="Purged.ContinueFrom"/>.</summary>
+    /// <summary>
+    /// The position at which the redrive continues: <see cref="Purged.ContinueFrom"/> of the previous result. 0 in the first
+    /// request.
+    /// </summary>
     public ulong From { get; init; }
 
     /// <inheritdoc/>
@@ -37,7 +42,7 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
 
     string? IOperation.QueueText => Queue.ToString();
 
-    // Any queue may be the source of a dead letter.
+    // Sending back needs the permission to publish to all queues, because any queue may be the source of a dead letter.
     string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue)
         ?? (ToSource ? rights.MissingToPublish(Queue.VirtualHost, default, default) : null);
 

@@ -13,7 +13,7 @@ namespace RaftMQ.Queues.Operations;
 /// that is not next in its queue is skipped, so the operation is idempotent.</param>
 public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation<RouteDeadLetters>
 {
-    /// <summary>The most dead letters of one operation.</summary>
+    /// <summary>The maximum number of dead letters of one operation.</summary>
     public const int MaxLetters = 256;
 
     /// <inheritdoc/>

@@ -6,13 +6,13 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Sets how many messages a consumer may hold. The consumer keeps the messages that it already holds above the new limit.
+/// Sets how many messages a consumer may hold. A consumer that already holds more messages than the new limit keeps them.
 /// </summary>
 /// <param name="Consumer">The id of the consumer within the run of the batch.</param>
 /// <param name="Messages">The new prefetch, 0 to 65,535.</param>
 public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperation<SetPrefetch>
 {
-    /// <summary>What <see cref="Messages"/> limits.</summary>
+    /// <summary>Selects whether <see cref="Messages"/> limits the held messages or the further deliveries.</summary>
     public PrefetchMode Mode { get; init; }
 
     /// <inheritdoc/>
@@ -26,7 +26,7 @@ public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperat
 
     string? IOperation.QueueText => null;
 
-    // A connection can only name its own consumers.
+    // No permission is needed, because a connection can only refer to its own consumers.
     string? IOperation.MissingPermission(IRights rights) => null;
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
@@ -54,8 +54,8 @@ public enum PrefetchMode : byte
     Held = 0,
 
     /// <summary>
-    /// Limits the further deliveries, however many messages the consumer holds. A quorum queue treats this mode as
-    /// <see cref="Held"/>, because RabbitMQ always limits the consumers of a quorum queue.
+    /// Limits the number of further deliveries: each delivery lowers the prefetch by one, and settling does not raise it. A
+    /// quorum queue treats this mode as <see cref="Held"/>, because RabbitMQ always limits the consumers of a quorum queue.
     /// </summary>
     Metered = 1,
 

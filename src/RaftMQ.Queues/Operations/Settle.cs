@@ -5,7 +5,9 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Ends or extends the holds of messages. Each receipt has its own result.</summary>
+/// <summary>
+/// Settles delivered messages (accepts, returns or rejects them), or extends their leases. Each receipt has its own result.
+/// </summary>
 /// <param name="Queue">The id of the queue, as in the delivery. So a late receipt never matches a new queue with the same
 /// name.</param>
 /// <param name="Outcome">What happens to the messages.</param>

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Adds a consumer, which gets deliveries as long as it holds fewer messages than its prefetch.</summary>
 /// <param name="Consumer">The id of the consumer within the run of the batch, from 1. An id is used only once.</param>
 /// <param name="Session">The id of the consumer's session within the run of the batch; 0 for none.</param>
-/// <param name="Prefetch">The most messages that the consumer holds at a time, 0 to 65,535.</param>
+/// <param name="Prefetch">The maximum number of messages that the consumer holds at a time, 0 to 65,535.</param>
 public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Prefetch) : IOperation<Subscribe>
 {
     /// <summary>The highest prefetch.</summary>
@@ -25,7 +25,9 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// <summary>Whether the consumer must be the only consumer of the queue. A quorum queue ignores this flag.</summary>
     public bool Exclusive { get; init; }
 
-    /// <summary>The user who is charged for the consumer, as <see cref="Users.User.TagOf"/>; 0 for none.</summary>
+    /// <summary>
+    /// The user whose share the consumer counts towards, as a tag from <see cref="Users.User.TagOf"/>; 0 for none.
+    /// </summary>
     public ulong User { get; init; }
 
     /// <inheritdoc/>

@@ -5,26 +5,30 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Settles and publishes messages atomically. So a worker can replace its input by its output exactly once.</summary>
-/// <param name="Settles">If one receipt is not valid, the whole transaction is refused.</param>
+/// <summary>
+/// Settles and publishes messages atomically. So a worker can accept an input message and publish its result exactly once.
+/// </summary>
+/// <param name="Settles">The settle operations. If one receipt is not valid, the whole transaction is refused.</param>
 public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOnlyList<Publish> Publishes)
     : IOperation<Transaction>
 {
-    /// <summary>The most settles of a transaction. Over HTTP, also the most publishes.</summary>
+    /// <summary>
+    /// The maximum number of settle operations in a transaction. Over HTTP, this limit also applies to the publishes.
+    /// </summary>
     public const int MaxOperations = 1_000;
 
-    /// <summary>The most publishes of a transaction.</summary>
+    /// <summary>The maximum number of publishes of a transaction.</summary>
     public const int MaxPublishes = 10_000;
 
-    /// <summary>The most receipts of all settles together.</summary>
+    /// <summary>The maximum number of receipts in all settle operations together.</summary>
     public const int MaxReceipts = ReceiptList.MaxReceipts;
 
     /// <summary>
-    /// The most messages that all publishes together route to queues. A message counts once for each of its queues.
+    /// The maximum number of messages that all publishes together add to queues. A message counts once for each of its queues.
     /// </summary>
     public const int MaxRoutedMessages = 100_000;
 
-    /// <summary>Whether a settle for a deleted queue is skipped. Otherwise the whole transaction is refused.</summary>
+    /// <summary>Whether a settle operation for a deleted queue is skipped. Otherwise the whole transaction is refused.</summary>
     public bool SkipsDeletedQueues { get; init; }
 
     /// <inheritdoc/>

@@ -1,8 +1,9 @@
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// The versions for copy-on-write: they tell which pages a capture can see. All collections of an engine share one instance, so
-/// one call captures them all. A page that was created before the last capture began is copied before it changes.
+/// The version counters for copy-on-write. A capture is a read-only view of the collections at one moment, and the versions tell
+/// which pages a capture can see. A page that was created before the last capture began is copied before it changes. All
+/// collections of an engine share one instance, so one call captures them all.
 /// </summary>
 internal sealed class CaptureVersions
 {

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Pages;
 /// </summary>
 internal sealed class Page<TKey, TValue>
 {
-    /// <summary>The most items of a leaf, and the most children of a branch.</summary>
+    /// <summary>The maximum number of items in a leaf, and of children of a branch.</summary>
     public const int MaxItems = 64;
 
     /// <summary>A leaf with room for <paramref name="capacity"/> items.</summary>
@@ -30,7 +30,7 @@ internal sealed class Page<TKey, TValue>
 
     public bool IsFull => Count == Keys.Length;
 
-    /// <summary>Makes room for an item.</summary>
+    /// <summary>Makes room for an item at an index, by moving the later items one place up.</summary>
     public void Open(int index)
     {
         int after = Count - index;

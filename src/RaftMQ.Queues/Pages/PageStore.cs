@@ -7,7 +7,7 @@ namespace RaftMQ.Queues.Pages;
 /// items, so small queues stay small.
 /// </summary>
 /// <param name="versions">Tells which leaves a capture can see.</param>
-/// <param name="maxFreeItems">The most item slots in all pooled leaves.</param>
+/// <param name="maxFreeItems">The maximum total capacity of the pooled leaves, in items.</param>
 internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxFreeItems)
 {
     private const int SmallestLeaf = 4;
@@ -17,7 +17,9 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     private readonly Stack<Page<TKey, TValue>>[] _free = [new(), new(), new()];
     private readonly Stack<Page<TKey, TValue>> _freeBranches = new();
 
-    /// <summary>Freed leaves that a capture can see. The leaves are reused when no capture is open.</summary>
+    /// <summary>
+    /// Leaves that were freed, but that a capture can still see. The leaves are reused when no capture is open.
+    /// </summary>
     private readonly Stack<Page<TKey, TValue>> _captured = new();
     private int _freeItems;
 
@@ -27,7 +29,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
     /// <summary>The bytes of the log that the <see cref="Items"/> refer to.</summary>
     public long LogBytes { get; private set; }
 
-    /// <summary>Counts items that were added, or removed if the numbers are negative.</summary>
+    /// <summary>Updates the totals after items were added (positive arguments) or removed (negative arguments).</summary>
     public void CountItems(long items, long logBytes)
     {
         Items += items;
@@ -106,7 +108,7 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
 
     private void ReuseCaptured()
     {
-        // One leaf per call, so that the time of a call stays bounded.
+        // Return only one captured leaf to the pool per call, so that the time of a call stays bounded.
         if (!versions.IsOpen && _captured.TryPop(out Page<TKey, TValue>? leaf))
         {
             _free[SizeOf(leaf)].Push(leaf);

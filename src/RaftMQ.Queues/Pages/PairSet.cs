@@ -39,7 +39,7 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
     /// <summary>All pairs in order.</summary>
     public IEnumerable<Pair> Pairs() => _pairs.Capture().Items().Select(item => item.Key);
 
-    /// <summary>No value.</summary>
+    /// <summary>The empty value that is stored with each pair.</summary>
     internal readonly record struct Nothing : IPageValue
     {
         public uint Bytes => 0;

@@ -4,7 +4,10 @@ internal sealed partial class SortedPages<TKey, TValue>
 {
     private const int MergeAt = 48;
 
-    /// <summary>The only leaf of a collection is replaced by a smaller leaf when it has this many slots for each item.</summary>
+    /// <summary>
+    /// If a collection has only one leaf, and the capacity of the leaf is at least this many times its item count, the leaf is
+    /// replaced by a smaller leaf.
+    /// </summary>
     private const int ShrinkFactor = 8;
 
     /// <summary>Adds an item with a new key.</summary>
@@ -96,11 +99,11 @@ internal sealed partial class SortedPages<TKey, TValue>
     }
 
     /// <summary>
-    /// Makes room in a full leaf. An item at either end gets a leaf of its own, so that queues have full leaves. Otherwise the
-    /// leaf is split in half.
+    /// Makes room in a full leaf. A new item that comes before or after all other items gets a leaf of its own, so that the
+    /// leaves stay full when a queue only appends. Otherwise the leaf is split in half.
     /// </summary>
-    /// <param name="place">The index for the item. On return, the bitwise complement of the index if the item goes into the new
-    /// leaf.</param>
+    /// <param name="place">The index at which the item is inserted. If the item goes into the new leaf, the method sets this
+    /// value to the bitwise complement of the index in that leaf.</param>
     /// <returns>The new right sibling.</returns>
     private Page<TKey, TValue> SplitLeaf(Page<TKey, TValue> leaf, ref int place)
     {
@@ -172,7 +175,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         return removed;
     }
 
-    /// <summary>Merges a child with a neighbour if both together are small.</summary>
+    /// <summary>Merges a child with a neighbour if both together have at most <see cref="MergeAt"/> items.</summary>
     private void Merge(Page<TKey, TValue> branch, int index)
     {
         Page<TKey, TValue>[] children = branch.Children!;

@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>
-/// A sorted collection for millions of small items: a copy-on-write B+tree. A capture takes constant time, because a page that a
-/// capture can see is copied before it changes. The collection keeps the sum of the hashes of its items, so the hash of the state
-/// cannot miss a change.
+/// A sorted collection for millions of small items: a copy-on-write B+tree. A capture (a read-only view of the current items)
+/// takes constant time, because a page that a capture can see is copied before it changes. The collection keeps the sum of the
+/// hashes of its items, so the hash of the state cannot miss a change.
 /// </summary>
 /// <param name="identity">The hash seed of this collection; 0 for a collection without a hash.</param>
 internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long identity)
@@ -162,7 +162,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return low;
     }
 
-    /// <summary>Counts an item that was added, or removed if the sign is −1.</summary>
+    /// <summary>Updates the count, the bytes and the hash for an item that was added (sign 1) or removed (sign −1).</summary>
     private void Account(TKey key, in TValue value, int sign)
     {
         Count += sign;
@@ -181,7 +181,9 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), identity);
     }
 
-    /// <summary>An item is hashed as raw bytes, so hashed types must have no padding and no references.</summary>
+    /// <summary>
+    /// A key with its value, for hashing. An item is hashed as raw bytes, so hashed types must have no padding and no references.
+    /// </summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct Item
     {

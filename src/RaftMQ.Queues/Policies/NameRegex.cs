@@ -9,17 +9,22 @@ namespace RaftMQ.Queues;
 /// </summary>
 internal sealed class NameRegex
 {
-    /// <summary>The most states. Each byte or class in the pattern is one state; <c>{n}</c> repeats states.</summary>
+    /// <summary>
+    /// The maximum number of states of the automaton. Each byte or class in the pattern is one state; <c>{n}</c> repeats states.
+    /// </summary>
     public const int MaxStates = 2_048;
 
-    /// <summary>The memory of a state.</summary>
+    /// <summary>The memory that one state of the automaton uses, in bytes.</summary>
     public const int StateBytes = 48;
 
     private const int VisitsPerStep = 6;
 
     private readonly RegexState[] _states;
 
-    /// <summary>The lookarounds, innermost first, and finally the whole pattern.</summary>
+    /// <summary>
+    /// The entry state and direction of each program. There is one program for each lookaround, innermost first. The last program
+    /// is the whole pattern.
+    /// </summary>
     private readonly (int Entry, bool IsForward)[] _programs;
 
     /// <summary>Whether a match can only begin at the start of the name.</summary>
@@ -33,7 +38,7 @@ internal sealed class NameRegex
 
     public int States => _states.Length;
 
-    /// <summary>The most steps of <see cref="Work"/> that a match takes.</summary>
+    /// <summary>The maximum number of <see cref="Work"/> steps that a match takes.</summary>
     public int MaxWork => 1 + ((States + _programs.Length) * (QueueName.MaxBytes + 2) / VisitsPerStep);
 
     /// <summary>Whether the pattern matches a part of a name of at most 255 bytes.</summary>
@@ -54,7 +59,8 @@ internal sealed class NameRegex
 
     /// <summary>
     /// Starts a program at every position, and returns the positions at which the program accepts. A lookahead is compiled and
-    /// run backwards, so it accepts at the positions where it holds. The whole pattern stops as soon as its result is known.
+    /// run backwards, so it accepts at the positions where the lookahead is true. The program for the whole pattern stops as soon
+    /// as its result is known.
     /// </summary>
     private Bits Run(int program, ReadOnlySpan<byte> name, Span<Bits> ends, Span<int> scratch, ref int visits)
     {
@@ -175,7 +181,7 @@ internal struct Bits
 
     public readonly bool IsEmpty => (this[0] | this[1] | this[2] | this[3]) == 0;
 
-    /// <param name="ranges">The first and the last character of each range.</param>
+    /// <param name="ranges">Pairs of characters: the first and the last character of each range, as in "azAZ".</param>
     public static Bits Of(string ranges)
     {
         Bits bits = default;

@@ -16,7 +16,8 @@ public enum PolicyKind : byte
     RabbitMq = 1,
 
     /// <summary>
-    /// An operator policy of the management API. Applies in addition to a queue's policy, and has its own namespace.
+    /// An operator policy of the management API. It applies in addition to a queue's normal policy, and may have the same name as
+    /// a normal policy.
     /// </summary>
     Operator = 2,
 }
@@ -48,7 +49,7 @@ public enum PolicyScope : byte
 /// among equal priorities the first name. The constructor makes a policy of <see cref="PolicyKind.Native"/>.
 /// </summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Name">Unique among the policies, or among the operator policies, of the virtual host.</param>
+/// <param name="Name">The name, which is unique among the policies, or among the operator policies, of the virtual host.</param>
 /// <param name="Pattern">The pattern as it was written; see <see cref="PolicyKind"/>.</param>
 /// <param name="Priority">The highest priority wins.</param>
 /// <param name="Settings">The values that the policy sets.</param>
@@ -57,25 +58,32 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>The highest priority that <c>/v1</c> accepts.</summary>
     public const int MaxPriority = 1_000_000;
 
-    /// <summary>The most bytes of a regular expression.</summary>
+    /// <summary>The maximum size of a regular expression, in bytes.</summary>
     public const int MaxPatternBytes = 1_024;
 
-    /// <summary>The most bytes of the encoded <see cref="Definition"/>.</summary>
+    /// <summary>The maximum size of the encoded <see cref="Definition"/>, in bytes.</summary>
     private const int MaxDefinitionBytes = 4_096;
 
-    /// <summary>Decides what the pattern means, and how the values merge.</summary>
+    /// <summary>
+    /// Where the policy comes from. The kind decides the syntax of the pattern, and how the values merge with those of a queue.
+    /// </summary>
     public PolicyKind Kind { get; private init; }
 
     /// <summary>The kinds of queues and exchanges that the policy was written for.</summary>
     public PolicyScope Scope { get; private init; }
 
-    /// <summary>The keys as they were written; for a policy of <c>/v1</c>, the equivalent keys of RabbitMQ.</summary>
+    /// <summary>
+    /// The keys and values of the policy as the client wrote them. For a policy of <c>/v1</c>, the equivalent keys of RabbitMQ.
+    /// </summary>
     public FieldTable Definition => Kind != PolicyKind.Native ? Written : FieldTable.Of(
         RabbitKey.Write(Settings.ForRabbitMq(), QueueType.Native)
             .Where(pair => (pair.Key.Use & (KeyUse.PolicyKey | KeyUse.Extension)) == KeyUse.PolicyKey)
             .Select(pair => KeyValuePair.Create(pair.Key.Name, (object?)pair.Value)));
 
-    /// <summary>The scope, without the queue types that lack support for one of the keys.</summary>
+    /// <summary>
+    /// The queue types and exchanges that the policy can apply to. This is the <see cref="Scope"/>, minus each queue type that
+    /// does not support all keys of the policy.
+    /// </summary>
     public Targets Targets { get; private init; } = Targets.Queues;
 
     /// <summary>The alternate exchange for exchanges that do not name their own.</summary>
@@ -84,7 +92,10 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>Whether the kind is <see cref="PolicyKind.Operator"/>.</summary>
     public bool IsOperator => Kind == PolicyKind.Operator;
 
-    /// <summary>This routing key also applies to a queue whose dead-letter exchange comes from an argument.</summary>
+    /// <summary>
+    /// The dead-letter routing key of the policy. The key is stored separately, because it also applies to a queue whose
+    /// dead-letter exchange comes from an argument.
+    /// </summary>
     internal Utf8Text? DeadLetterRoutingKey { get; private init; }
 
     /// <summary>The bytes of the pattern and the definition.</summary>
@@ -93,7 +104,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>The <see cref="Footprint"/> of the policy, including the compiled pattern.</summary>
     internal int MemoryBytes => Footprint.Policy + (Regex is null ? 0 : TextBytes + (Regex.States * NameRegex.StateBytes));
 
-    /// <summary>The most steps of <see cref="Work"/> that <see cref="Matches"/> takes.</summary>
+    /// <summary>The maximum number of <see cref="Work"/> steps that <see cref="Matches"/> takes.</summary>
     internal int MaxWorkToMatch => Regex?.MaxWork ?? (1 + (Pattern.Bytes.Length / 16));
 
     /// <summary>The steps of <see cref="Work"/> for reading the definition and compiling the pattern.</summary>
@@ -108,7 +119,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <param name="scope">RabbitMQ's <c>apply-to</c>.</param>
     /// <param name="definition">The keys as written. The caller decides whether to allow <see cref="KeyUse.Removed"/>
     /// keys.</param>
-    /// <param name="error">What is wrong and what is allowed, if the result is null.</param>
+    /// <param name="error">If the result is null: a message that says what is wrong and what is allowed.</param>
     public static Policy? Create(Policy head, bool isOperator, PolicyScope scope, FieldTable definition, out string? error)
     {
         Dictionary<string, Field> fields = RabbitKey.Index(definition);

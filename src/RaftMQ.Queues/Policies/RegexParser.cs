@@ -253,7 +253,10 @@ internal sealed class RegexParser
         return _programs.Count - 1;
     }
 
-    /// <summary>Counts the calls, because repeats of empty groups take time without adding states.</summary>
+    /// <summary>
+    /// Adds the states of a part, and limits the number of calls. The limit on states is not enough, because repeating an empty
+    /// group takes time without adding states.
+    /// </summary>
     private int Emit(Part part, int next)
     {
         Require(++_emitted <= 4 * NameRegex.MaxStates, "it is too large");

@@ -9,7 +9,9 @@ namespace RaftMQ.Queues.Properties;
 /// <param name="Value">The value in AMQP's encoding. Texts, bytes, lists and tables have no length prefix.</param>
 public readonly record struct Field(ReadOnlyMemory<byte> Name, char Type, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>Lists that are nested deeper are read as null, because they could overflow the stack.</summary>
+    /// <summary>
+    /// The maximum nesting depth of lists. Deeper lists are read as null, because they could overflow the stack.
+    /// </summary>
     private const int MaxLevels = 32;
 
     /// <summary>

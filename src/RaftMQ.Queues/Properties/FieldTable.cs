@@ -13,7 +13,7 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
     /// <summary>Whether there is no field.</summary>
     public bool IsEmpty => encoded.IsEmpty;
 
-    /// <summary>The bytes from the first invalid field on; empty if all fields are valid.</summary>
+    /// <summary>The rest of the encoded table, starting at the first invalid field; empty if all fields are valid.</summary>
     public ReadOnlyMemory<byte> InvalidTail
     {
         get

@@ -25,7 +25,7 @@ public sealed record MessageProperties
     private const int AppIdBit = 3;
     private const int ClusterIdBit = 2;
 
-    /// <summary>Stands for a text with a length prefix, instead of a fixed number of bytes.</summary>
+    /// <summary>A special length value: the property is a text with a length prefix, and has no fixed size.</summary>
     private const int ShortText = -1;
     private const int LongText = -2;
 
@@ -68,7 +68,7 @@ public sealed record MessageProperties
     /// <summary>The application that published the message.</summary>
     public string? AppId { get; init; }
 
-    /// <summary>Not used by AMQP 0-9-1, but preserved.</summary>
+    /// <summary>The cluster id. AMQP 0-9-1 does not use this property, but the broker preserves it.</summary>
     public string? ClusterId { get; init; }
 
     /// <summary>Reads the properties of a message from the log.</summary>

@@ -3,12 +3,15 @@ namespace RaftMQ.Queues.Results;
 /// <summary>
 /// A delivery of a message. Every node computes the delivery; only the holder's node sends the message to the client.
 /// </summary>
-/// <param name="Holder">The consumer or receive that has the message; see <see cref="Queues.Holder"/>.</param>
+/// <param name="Holder">The consumer or receive request that has the message; see <see cref="Queues.Holder"/>.</param>
 /// <param name="Queue">The id of the queue.</param>
 /// <param name="Position">The position of the message in the queue.</param>
 /// <param name="Message">The message after the delivery. <see cref="Message.DeliveryCount"/> is part of the receipt.</param>
 public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position, Message Message)
 {
-    /// <summary>How the message came into the queue; null if it was published directly to the queue by name.</summary>
+    /// <summary>
+    /// The exchange, routing key and dead-letter history of the message; null if the message was published directly to the queue
+    /// by name.
+    /// </summary>
     public Origin? Origin { get; init; }
 }

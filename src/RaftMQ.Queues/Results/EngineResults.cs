@@ -63,7 +63,8 @@ public sealed class EngineResults
     public IReadOnlyList<uint> ReadyQueues => _readyQueues;
 
     /// <summary>
-    /// The outcome of each attempt to send a dead letter. The reference model reads here which dead letters had to wait.
+    /// The outcome of each attempt to send a dead letter. The reference model in the tests uses this list to learn which dead
+    /// letters had to wait.
     /// </summary>
     internal List<DeadLetterOutcome> DeadLetters { get; } = [];
 
@@ -120,15 +121,17 @@ internal enum DeadLetterOutcome : byte
     Refused,
 
     /// <summary>
-    /// The full queue that the dead letter waited for was deleted, and the other targets have their copies. The dead letter is
-    /// dropped.
+    /// The dead letter was kept for one full target queue, and that queue has been deleted. The other targets already have their
+    /// copies, so the dead letter is dropped.
     /// </summary>
     TargetGone,
 
     /// <summary>Routing takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. The dead letter is parked.</summary>
     TooMuchWork,
 
-    /// <summary>The dead letter has more than <see cref="Origin.MaxDeaths"/> different deaths, and is parked.</summary>
+    /// <summary>
+    /// The dead letter has more than <see cref="Origin.MaxDeaths"/> <see cref="Death"/> records, and is parked.
+    /// </summary>
     TooManyDeaths,
 
     /// <summary>The route depends on the headers. The dead letter waits for <see cref="Operations.RouteDeadLetters"/>.</summary>

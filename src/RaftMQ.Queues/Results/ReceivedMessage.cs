@@ -2,7 +2,7 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Results;
 
-/// <summary>A message that a receive returned, with its content.</summary>
+/// <summary>A message that a receive request returned, with its content.</summary>
 public readonly record struct ReceivedMessage(Delivery Delivery, MessageContent Content)
 {
     /// <summary>The receipt, which settles the message.</summary>

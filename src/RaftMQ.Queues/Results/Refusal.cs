@@ -47,7 +47,9 @@ public enum Refusal : byte
     /// </summary>
     ExclusiveConsumer,
 
-    /// <summary>Only subscribed consumers get messages from a queue with a single active consumer.</summary>
+    /// <summary>
+    /// A receive request was sent to a queue with a single active consumer. Such a queue delivers only to subscribed consumers.
+    /// </summary>
     SingleActiveConsumer,
 
     /// <summary>The queue has consumers or the exchange has bindings, but the request required it to be unused.</summary>
@@ -122,6 +124,9 @@ public enum Refusal : byte
     /// <summary>The virtual host with this name is being deleted.</summary>
     VirtualHostBeingDeleted,
 
-    /// <summary>An earlier publish may have been refused for lack of space; see <see cref="Entries.Request.Epoch"/>.</summary>
+    /// <summary>
+    /// The publish carries an outdated epoch, so an earlier publish may have been refused for lack of space. See
+    /// <see cref="Entries.Request.Epoch"/>.
+    /// </summary>
     StaleEpoch,
 }

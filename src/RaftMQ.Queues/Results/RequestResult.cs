@@ -3,9 +3,9 @@ using System.Text;
 namespace RaftMQ.Queues.Results;
 
 /// <summary>
-/// The result of one request: a refusal, or one typed value. <see cref="Kind"/> says which value, and reading another value
-/// throws. A result without a value, such as a refusal, reads as the default of every value: nothing was declared, published or
-/// received.
+/// The result of one request: a refusal, or one typed value. <see cref="Kind"/> says which value the result holds, and reading a
+/// value of another kind throws. If the result holds no value, as after a refusal, every value can be read and returns its
+/// default.
 /// </summary>
 /// <remarks>The values share their fields, so a result is small and needs no allocation.</remarks>
 public readonly record struct RequestResult
@@ -25,8 +25,9 @@ public readonly record struct RequestResult
     public Refusal Refusal { get; init; }
 
     /// <summary>
-    /// Whether the request changed nothing because it had been executed before: its idempotency key is remembered, or all queues
-    /// of a publish know the message id. The value comes from the first execution, as far as the engine remembers it.
+    /// Whether the request changed nothing because it had been executed before. This is the case if its idempotency key is known,
+    /// or if all target queues of a publish know its deduplication id. The result then has those parts of the first result that
+    /// the engine has stored.
     /// </summary>
     public bool IsDuplicate { get; init; }
 
@@ -42,7 +43,9 @@ public readonly record struct RequestResult
     /// </summary>
     public LimitScope Scope { get; init; }
 
-    /// <summary>Whether the request was refused at a shared limit where consuming messages frees space.</summary>
+    /// <summary>
+    /// Whether the request was refused by a shared limit on messages, bytes or memory. Consuming messages frees these resources.
+    /// </summary>
     public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
 
     /// <summary>
@@ -54,13 +57,19 @@ public readonly record struct RequestResult
     /// <summary>With a refusal: the limit that was reached, or the value of <see cref="Setting"/> (−1 for null).</summary>
     public long Limit { get; init; }
 
-    /// <summary>If too many keys or ids are remembered: when to retry, in milliseconds from now.</summary>
+    /// <summary>
+    /// If the request was refused because too many idempotency keys or deduplication ids are stored: the time to wait before a
+    /// retry, in milliseconds.
+    /// </summary>
     public long RetryAfterMs { get; init; }
 
     /// <summary>If a publish with an epoch is refused for lack of space or a stale epoch: the epoch for the retry.</summary>
     public uint NextEpoch { get; init; }
 
-    /// <summary>If a transaction is refused: the index of the operation that caused it. The settles come first.</summary>
+    /// <summary>
+    /// If a transaction is refused: the index of the operation that caused it. The index counts the settle operations first, and
+    /// then the publishes.
+    /// </summary>
     public int RefusedOperation { get; init; }
 
     /// <inheritdoc cref="Results.Published"/>
@@ -165,7 +174,9 @@ public readonly record struct RequestResult
         ? Kind == kind
         : throw new InvalidOperationException($"this result holds {Kind}, not {kind}");
 
-    /// <summary>Replaces the generated method, which would read every value and therefore throw.</summary>
+    /// <summary>
+    /// Prints the fields for ToString. The compiler-generated method would read every typed value, and would therefore throw.
+    /// </summary>
     private bool PrintMembers(StringBuilder text)
     {
         text.Append($"{Kind} ({_id}, {_count}, {_start}, {_rest}), Refusal = {Refusal}, IsDuplicate = {IsDuplicate}, ")

@@ -56,7 +56,7 @@ public readonly record struct MessageId(ulong Entry, uint Offset);
 
 /// <summary>The result of a <see cref="Receive"/>.</summary>
 /// <param name="FirstDelivery">An index into <see cref="EngineResults.Deliveries"/>.</param>
-/// <param name="ReadyCount">For a receive with a consumer: how many messages are still ready, at most 2³² − 1.</param>
+/// <param name="ReadyCount">For a receive request with a consumer: how many messages are still ready, at most 2³² − 1.</param>
 public readonly record struct Received(uint QueueId, int FirstDelivery = 0, int DeliveryCount = 0, uint ReadyCount = 0)
 {
     /// <summary>The part of <see cref="EngineResults.Deliveries"/> that the request received.</summary>
@@ -95,7 +95,8 @@ public readonly record struct Changed(uint Id, bool HasEffect);
 /// <summary>
 /// The result of a <see cref="PurgeQueue"/> or a <see cref="RedriveQueue"/>. One request processes a limited number of messages.
 /// </summary>
-/// <param name="QueueId">0 if the request continued the work on a queue that has been deleted since.</param>
+/// <param name="QueueId">The id of the queue; 0 if the request tried to continue the work on a queue that has since been
+/// deleted.</param>
 /// <param name="Messages">How many messages this request removed or redrove.</param>
 /// <param name="ContinueBelow">0 if the work is complete. Otherwise send the operation again, with this value as its Below and
 /// <paramref name="QueueId"/> as its QueueId.</param>

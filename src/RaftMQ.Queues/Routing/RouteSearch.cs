@@ -45,7 +45,7 @@ internal sealed class RouteSearch
         ? read.Headers ?? default
         : default;
 
-    /// <summary>Counts work.</summary>
+    /// <summary>Adds steps to the cost of the search.</summary>
     /// <returns>False if the search must be aborted.</returns>
     public bool TrySpend(long steps) => (Steps += steps) <= _maxSteps;
 
@@ -87,7 +87,10 @@ internal sealed class RouteSearch
         _ => one.Type == other.Type && one.Value.Span.SequenceEqual(other.Value.Span),
     };
 
-    /// <summary>Values of variable length are not decoded, because each binding would decode them again.</summary>
+    /// <summary>
+    /// Decodes a value of fixed size, such as a number. Returns null for a value of variable length, because decoding such a
+    /// value again for each binding would be slow.
+    /// </summary>
     private static object? NumberOf(Field field) => field.Type is 'S' or 'x' or 'A' or 'F' ? null : field.ToObject();
 
     private Dictionary<Utf8Text, Field> Read()

@@ -9,12 +9,13 @@ namespace RaftMQ.Queues.Routing;
 /// <param name="NeedsHeaders">Whether the route depends on headers that are not known. Then no queue is returned.</param>
 internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false);
 
-/// <summary>What decides the route of a published message or a dead letter.</summary>
+/// <summary>The parts of a published message or a dead letter that decide its route.</summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Exchange">The first exchange; empty for the default exchange.</param>
 /// <param name="Properties">The properties in AMQP's encoding; null if they are not known.</param>
 /// <param name="HasMoreKeys">Whether the headers CC and BCC are routing keys, too.</param>
-/// <param name="DeadLetter">The origin of a dead letter, whose deaths count as headers.</param>
+/// <param name="DeadLetter">The origin if the message is a dead letter; otherwise null. Headers exchanges also match the death
+/// headers of this origin.</param>
 internal readonly record struct Envelope(
     uint VirtualHost, Utf8Text Exchange, Utf8Text RoutingKey, ReadOnlyMemory<byte>? Properties, bool HasMoreKeys,
     Origin? DeadLetter = null);
@@ -75,7 +76,8 @@ internal sealed class Router(EngineState state)
             }
         }
 
-        // The point at which a search is aborted depends on the order of the bindings, so the exact steps are not reported.
+        // For an aborted search, report the budget plus one. The exact count depends on the order of the bindings, which may
+        // differ between nodes.
         queues.AddRange(found.Steps <= maxSteps && !needsHeaders ? found.Queues : []);
         return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders);
     }
@@ -130,7 +132,8 @@ internal sealed class Router(EngineState state)
     }
 
     /// <summary>
-    /// The alternate may be the default exchange, which has no bindings but may get its own alternate from a policy.
+    /// Finds the alternate exchange of an exchange, or null. If the alternate is the default exchange, which has no bindings, the
+    /// result is the alternate that a policy gives to the default exchange.
     /// </summary>
     private Exchange? AlternateOf(Exchange exchange, RouteSearch search)
     {

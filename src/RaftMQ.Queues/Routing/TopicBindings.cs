@@ -13,7 +13,10 @@ internal sealed class TopicBindings : IBindingIndex
 
     private readonly Node _root = new(isAnyWords: false);
 
-    /// <summary>One dictionary for all nodes takes a fifth of the memory of a dictionary in each node.</summary>
+    /// <summary>
+    /// The edges of the trie: the child for each parent node and word. One dictionary for the whole trie needs only a fifth of
+    /// the memory of one dictionary per node.
+    /// </summary>
     private readonly Dictionary<(Node Parent, Utf8Text Word), Node> _children = [];
 
     public void Add(Binding binding)
@@ -130,7 +133,7 @@ internal sealed class TopicBindings : IBindingIndex
 
         public int ChildCount { get; set; }
 
-        /// <summary>Null until a binding ends here.</summary>
+        /// <summary>The bindings whose pattern ends at this node; null until the first such binding is added.</summary>
         public HashSet<Binding>? Bindings { get; set; }
 
         public bool IsEmpty => ChildCount == 0 && Bindings is not { Count: > 0 };

@@ -5,11 +5,15 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Adds new messages to queues.</summary>
 internal sealed class Arrivals(RequestScope scope)
 {
-    /// <summary>A quorum queue has two priorities, normal and high. A message priority above this value is high.</summary>
+    /// <summary>
+    /// The highest message priority that a quorum queue treats as normal. A quorum queue has only two priorities, normal and
+    /// high.
+    /// </summary>
     private const int HighestNormalPriority = 4;
 
     /// <summary>Adds a message at the end of a queue.</summary>
-    /// <param name="origin">How the message reached the queue; null if it was published by the name of the queue.</param>
+    /// <param name="origin">The route by which the message reached the queue; null if the message was published by the name of
+    /// the queue.</param>
     /// <param name="holder">0 for a ready message. <see cref="Holder.DeadLetter"/> if a full queue dead-letters it at
     /// once.</param>
     /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
@@ -22,7 +26,8 @@ internal sealed class Arrivals(RequestScope scope)
         if (holder == 0 && queue.Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null }
             && queue.Consumers.Next(queue, idle: false) == 0)
         {
-            // The message is never stored, so it cannot evict a message that arrived before this time to live was set.
+            // The time to live is 0 and no consumer is free, so the message expires without being stored. If it were stored, it
+            // could evict an older message that arrived before this time to live was set.
             queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
             return;
         }

@@ -18,7 +18,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         }
     }
 
-    /// <summary>Serves a queue until nothing is left to do.</summary>
+    /// <summary>Serves a queue until nothing is left to do, or the budget is spent.</summary>
     /// <param name="work">The budget, in units of work.</param>
     /// <returns>The units of work that were used.</returns>
     public int Serve(Queue queue, int work)
@@ -68,7 +68,8 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         if (queue.Messages.Ready > 0 && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
         {
-            // A classic queue applies its limits to a returned message at once, and to a new message only if no consumer is free.
+            // In a classic queue, a returned message is checked against the length limits before it is delivered again. A new
+            // message is checked only if no consumer is free.
             queue.TryGetHead(out StoredMessage ready);
             if (ready.Message.IsRedelivered && queue is { Settings.Type: QueueType.Classic, IsOverfull: true })
             {

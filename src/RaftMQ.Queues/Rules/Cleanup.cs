@@ -3,11 +3,12 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Removes the contents of deleted virtual hosts and the remains of deleted queues and exchanges, a bounded part at a time.
+/// Removes the contents of deleted virtual hosts, and the messages and bindings that deleted queues and exchanges have left
+/// behind. Each call does a bounded amount of work.
 /// </summary>
 internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemoval removal)
 {
-    /// <summary>Does the share of the cleanup that belongs to one <see cref="Operations.AdvanceTime"/>.</summary>
+    /// <summary>Continues the cleanup, within the budget of one <see cref="Operations.AdvanceTime"/>.</summary>
     public void Continue()
     {
         int work = state.Limits.WorkPerAdvance / 2;

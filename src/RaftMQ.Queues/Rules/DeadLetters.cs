@@ -7,7 +7,10 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Sends dead letters to the dead-letter target of their queue.</summary>
 internal sealed class DeadLetters(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
-    /// <summary>A dead letter that needs its headers costs a log entry for each attempt, so it is retried less often.</summary>
+    /// <summary>
+    /// The retry interval for a dead letter whose route depends on its headers. The interval is long, because each attempt costs
+    /// a log entry.
+    /// </summary>
     private const int RetryWithHeadersMs = 10_000;
 
     private const int RetryMs = 1_000;
@@ -17,7 +20,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     /// <summary>The full target queues. The source queue keeps a copy of the dead letter for each, to retry later.</summary>
     private readonly List<Queue> _owed = [];
 
-    // Many messages of a queue often die together. They share one cached origin.
+    // The inputs from which the cached origin was computed. Many messages of a queue often become dead letters together, and can
+    // then share one origin.
     private (Origin? Before, Queue? Queue, DeathReason Reason, long Seconds, DeadLetterTarget? Target) _last;
     private Origin? _lastOrigin;
 
@@ -27,7 +31,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     public long NextRetryMs(bool needsHeaders = false) =>
         state.NowMs - (state.NowMs % RetryMs) + (needsHeaders ? RetryWithHeadersMs : RetryMs);
 
-    /// <summary>Sends a detached message to the dead-letter target of its queue.</summary>
+    /// <summary>Sends a message to the dead-letter target of its queue. The caller must have detached the message.</summary>
     /// <param name="message">The message, with the reason of its death.</param>
     /// <param name="properties">The properties of the message; null if they are not known.</param>
     /// <returns>The outcome. If the message was not sent, nothing has changed.</returns>
@@ -41,7 +45,9 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         return outcome;
     }
 
-    /// <summary>Sends a detached dead letter back to the queue in which it died last.</summary>
+    /// <summary>
+    /// Sends a dead letter back to the queue that last dead-lettered it. The caller must have detached the message.
+    /// </summary>
     /// <returns>False if that queue is deleted or full. Then nothing has changed.</returns>
     public bool TrySendBack(Queue queue, ulong position, in Message message)
     {
@@ -87,7 +93,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             _targets.Add(target);
         }
 
-        // The origin is encoded, and each of its deaths is compared with each target.
+        // Count the cost of encoding the origin, and of comparing each death record with each target to find cycles.
         long steps =
             route.Steps + (origin.Deaths.Count * (Work.Message + _targets.Count)) + (origin.Encoded.Length / Work.BytesPerStep);
         long withCopies = steps + ((long)_targets.Count * (Work.Copy + Work.Queue));
@@ -107,7 +113,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             return DeadLetterOutcome.Refused;
         }
 
-        // The copies for full queues stay in the source, each with its own origin. The check assumes the longest queue id.
+        // The source queue keeps one copy for each full target, and the origin of that copy has the target's id. The space check
+        // assumes the id with the longest encoding.
         int accepting = _targets.Count;
         _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
         Origin largest = _owed.Count == 0 ? origin : origin.WithOwedTo(uint.MaxValue);
@@ -126,7 +133,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
             arrivals.Add(to, copy, there, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
 
-            // The target may be served later in this request.
+            // Update the indexes now, because the target may be served later in this request.
             state.Queues.Reindex(to);
         }
 
@@ -172,7 +179,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     }
 
     /// <summary>
-    /// A classic queue with a ready message and a free consumer is not full: a delivery is about to free space.
+    /// Whether a target queue has no space for a dead letter. A classic queue with a ready message and a free consumer does not
+    /// count as full, because a delivery is about to free space.
     /// </summary>
     private bool IsFull(Queue queue, in Message message) =>
         space.CheckQueue(queue, message.Length, message.BodyLength).Refusal != Refusal.None

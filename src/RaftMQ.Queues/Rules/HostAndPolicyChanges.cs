@@ -102,7 +102,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         uint host = (policy ?? former)!.VirtualHost;
         Policy[] next = state.Policies.After(host, former, policy);
 
-        // A later declaration is never refused for its work, so all patterns together must be cheap enough for any name.
+        // A later declaration is never refused for too much work. So check now that matching any name against all patterns stays
+        // within the work limit.
         if (policy is not null && state.CheckWork(next.Sum(each => (long)each.MaxWorkToMatch)) is { Refusal: > 0 } tooCostly)
         {
             return tooCostly;
@@ -122,7 +123,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             exchange => (exchange.Policy, Targets.Exchanges, exchange.Name.Bytes));
         scope.Work += steps;
 
-        // Matching and deriving the settings have a limit each, so that ordinary patterns work for all queues of a cluster.
+        // The work limit applies separately to matching the names and to deriving the settings. So a policy with an ordinary
+        // pattern can apply to all queues of a cluster.
         long settingSteps = (long)queues.Count * Work.Definition;
         if (state.CheckWork(Math.Max(steps, settingSteps)) is { Refusal: not Refusal.None } refused)
         {

@@ -46,7 +46,10 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         return result.Refusal != Refusal.None;
     }
 
-    /// <summary>Remembers the request of the last <see cref="TryRespond"/>, after it was executed.</summary>
+    /// <summary>
+    /// Stores the key and the result of an executed request. The caller must have called <see cref="TryRespond"/> for this
+    /// request last.
+    /// </summary>
     public void Remember(in Request request, in RequestResult result)
     {
         OperationKind kind = request.Kind;
@@ -73,7 +76,10 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         result.Refusal == Refusal.None ? result
             : result with { RetryAfterMs = table.NextDropMs == long.MaxValue ? 1 : Math.Max(table.NextDropMs - state.NowMs, 1) };
 
-    /// <summary>The virtual host that the key of a request counts for. A settle names its queue only by id.</summary>
+    /// <summary>
+    /// The id of the virtual host that the idempotency key of a request counts towards. A settle request has only a queue id, so
+    /// the queue must be looked up.
+    /// </summary>
     private uint VirtualHostOf(in Request request) => request.Kind is OperationKind.Settle or OperationKind.Transaction
         ? VirtualHostOf(request.ReadOperation())
         : request.Type.ReadChargedVirtualHost(request.Reader);
@@ -137,7 +143,10 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
         return new RequestResult { Committed = new(first, transaction.Publishes.Count) };
     }
 
-    /// <summary>Delivers again what a receive still holds. Nothing changes, so the receipts stay the same.</summary>
+    /// <summary>
+    /// Delivers again the messages that an earlier receive request still holds. The state does not change, so the receipts stay
+    /// the same.
+    /// </summary>
     private RequestResult DeliverAgain(ulong holder, uint id)
     {
         int first = scope.Results.Deliveries.Count;

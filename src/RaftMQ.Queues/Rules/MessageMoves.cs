@@ -11,7 +11,8 @@ namespace RaftMQ.Queues.Rules;
 internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters)
 {
     /// <summary>
-    /// Removes a message from the ready set or from its holder. The caller must put the message elsewhere, or count it as gone.
+    /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
+    /// again in another state, or remove it permanently.
     /// </summary>
     public void Detach(Queue queue, in StoredMessage stored)
     {
@@ -53,8 +54,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             && queue.HadConsumer && queue.Consumers.Count == 0;
     }
 
-    /// <summary>Delivers a message that no consumer or receive holds.</summary>
-    /// <param name="consumer">The holder, if it is a consumer.</param>
+    /// <summary>
+    /// Delivers a ready or isolated message to a consumer or a receive request. An expired message is dead-lettered or removed
+    /// instead.
+    /// </summary>
+    /// <param name="consumer">The consumer that gets the message; null for a receive request without a consumer.</param>
     /// <param name="untilMs">The end of the hold; <see cref="long.MaxValue"/> for never.</param>
     /// <returns>False if the message has expired.</returns>
     public bool TryDeliver(
@@ -135,7 +139,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Counts a failure of a detached message, if its queue counts failures. The message then dies, or returns after a delay.
+    /// Counts a failure of a detached message, if its queue counts failures. After too many failures, the message is
+    /// dead-lettered or parked. Otherwise the message returns after a delay.
     /// </summary>
     /// <param name="delayMs">The delay; null for the retry delay in the queue's settings.</param>
     public void Fail(Queue queue, ulong position, in Message message, long? delayMs)
@@ -156,8 +161,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Sends a detached message to the dead-letter target of its queue, behind the waiting dead letters. Without a target the
-    /// message is parked, unless it has expired or was discarded.
+    /// Sends a detached message to the dead-letter target of its queue. If other dead letters are waiting, the message waits
+    /// behind them. If the queue has no target, an expired or discarded message is removed, and any other message is parked.
     /// </summary>
     public void GiveUp(Queue queue, ulong position, in Message message, DeathReason reason, bool isDiscarded = false)
     {
@@ -178,14 +183,16 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         SendDeadLetter(queue, first);
     }
 
-    /// <summary>Tries to send a dead letter that waits or is retried, with its properties if they are known.</summary>
+    /// <summary>
+    /// Tries to send a dead letter that is waiting or is due for a retry. The caller passes the properties if they are known.
+    /// </summary>
     public void SendDeadLetter(Queue queue, in StoredMessage letter, ReadOnlyMemory<byte>? properties = null)
     {
         Detach(queue, letter);
         GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
     }
 
-    /// <summary>Sends the dead letters that wait for the headers in the operation, as far as the budget allows.</summary>
+    /// <summary>Sends the waiting dead letters whose headers the operation contains, as far as the budget allows.</summary>
     public RequestResult Execute(in RouteDeadLetters route)
     {
         foreach (DeadLetterHeaders letter in route.Letters)
@@ -203,7 +210,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         return default;
     }
 
-    /// <summary>Removes a detached message that its queue has no space or no target for.</summary>
+    /// <summary>
+    /// Removes a detached message and counts it as dropped. Called when the queue is full, or a dead letter cannot reach its
+    /// target.
+    /// </summary>
     public static void Drop(Queue queue, ulong position, in Message message) =>
         Remove(queue, position, message, queue.Counters with { Dropped = queue.Counters.Dropped + 1 });
 

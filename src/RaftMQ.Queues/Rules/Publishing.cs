@@ -8,14 +8,19 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Executes <see cref="Publish"/>.</summary>
 internal sealed class Publishing(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
-    /// <summary>The plan: the queues that get the message.</summary>
+    /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
     private KeyHash _id;
 
-    /// <summary>The stored result of the first queue that knows the deduplication id.</summary>
+    /// <summary>
+    /// The stored result of the original publish, if the current message is a duplicate. The result comes from the first target
+    /// queue that knows the deduplication id.
+    /// </summary>
     private KeyResult? _first;
 
-    /// <summary>The refusal of the first full queue, if other queues get the message.</summary>
+    /// <summary>
+    /// The refusal from the first full target queue. The refusal is kept for the result when other queues still get the message.
+    /// </summary>
     private RequestResult _full;
 
     private long _delayMs;
@@ -29,13 +34,16 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <summary>The queues that get the message of the last <see cref="Check"/>.</summary>
     public IReadOnlyList<Queue> Targets => _targets;
 
-    /// <summary>How many queues the last checked message was routed to, including those that know its id.</summary>
+    /// <summary>How many queues the last checked message was routed to, including queues that drop it as a duplicate.</summary>
     public int RoutedQueues { get; private set; }
 
-    /// <summary>The steps of <see cref="Work"/> for routing the last planned message and for its copies.</summary>
+    /// <summary>
+    /// The cost of the last planned message, in steps of <see cref="Work"/>: routing the message, and adding it to each of its
+    /// queues.
+    /// </summary>
     public long Steps { get; private set; }
 
-    /// <summary>The most <see cref="Footprint"/> that the last checked message adds.</summary>
+    /// <summary>An upper bound for the memory that the last checked message adds, in bytes of <see cref="Footprint"/>.</summary>
     public long MemoryBytes { get; private set; }
 
     public RequestResult Execute(in Publish publish)
@@ -121,7 +129,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             : CheckId(publish);
     }
 
-    /// <summary>Stores the message in the queues of the last plan.</summary>
+    /// <summary>
+    /// Stores the message in the queues that the last call of <see cref="Plan"/> or <see cref="Check"/> has found.
+    /// </summary>
     public RequestResult Store(in Publish publish)
     {
         var id = new MessageId(state.LastIndex, (uint)publish.Content.Offset);
@@ -184,7 +194,10 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         return kept == 0 ? _full : default;
     }
 
-    /// <summary>How the message reaches its queues; null if it is published by the name of the queue.</summary>
+    /// <summary>
+    /// Returns the origin (exchange and routing key) to store with the message; null if the message is published directly to a
+    /// queue by name.
+    /// </summary>
     private Origin? OriginOf(in Publish publish)
     {
         var exchange = new Utf8Text(publish.Content.Exchange);

@@ -42,7 +42,7 @@ internal sealed class Purging(
 
         scope.Change(queue);
 
-        // A purge resets the priority turn, even if the purge finds no message.
+        // A purge restarts a quorum queue's alternation between high and normal priority, even if the purge finds no message.
         queue.PriorityTurn = treatment is Treatment.Purge or Treatment.PurgeWithParked ? (byte)0 : queue.PriorityTurn;
         below = below == 0 ? queue.NextSequence : below;
         int count = 0;
@@ -70,7 +70,7 @@ internal sealed class Purging(
             && TrySendBack(queue, stored);
         }
 
-        // A full queue would evict the message at once, because the message returns to its old position.
+        // Leave the message parked if the queue is full. The message would return to its old position, and be evicted at once.
         if (treatment == Treatment.Redrive && !queue.Rejects && !Space.HasSpaceFor(queue, stored.Message))
         {
             return false;
@@ -123,7 +123,7 @@ internal sealed class Purging(
                 return false;
             }
 
-            // All further messages of this priority are even newer.
+            // All further messages of this priority are even newer, so continue with the next lower priority.
             from = Position.Of(priority - 1, 0);
         }
 
@@ -139,7 +139,8 @@ internal sealed class Purging(
     };
 
     /// <summary>
-    /// In RabbitMQ a dead letter has left its queue, so purging a classic or quorum queue keeps waiting dead letters.
+    /// Finds the next message that a purge removes. In a classic or quorum queue, waiting dead letters are not purged, because in
+    /// RabbitMQ a dead letter has already left its queue.
     /// </summary>
     private static bool TryGetWaiting(Queue queue, ulong from, bool includesParked, out StoredMessage stored)
     {

@@ -59,7 +59,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         Queue queue = state.Queues.Find(change.Queue)!;
         QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
 
-        // Each value is tried in up to two declarations.
+        // Count the work twice for each changed setting, because applying the setting evaluates up to two trial declarations.
         scope.Work += Work.Definition + (2 * change.Changes.Count * (Work.Definition + declared.WorkToRead));
         int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
         if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } tooLarge)

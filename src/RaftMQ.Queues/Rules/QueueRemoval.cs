@@ -4,8 +4,9 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Deletes queues. Messages are dropped with their collections, so the time does not depend on the length of the queue. The
-/// messages of a queue with shared bodies, and bindings over the removal budget, are left for <see cref="Cleanup"/>.
+/// Deletes queues. The collections of messages are dropped as a whole, so the time does not depend on the length of the queue.
+/// Two things are left for <see cref="Cleanup"/>: the messages, if any of them shares its body with another queue, and the
+/// bindings, if there are too many to remove in one request.
 /// </summary>
 internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 {

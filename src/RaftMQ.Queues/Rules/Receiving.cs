@@ -21,7 +21,8 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         queue.UsedAtMs = state.NowMs;
         if (consumer is { Held: 0 })
         {
-            // Nobody has seen this consumer, so its removal must not count as the loss of a consumer.
+            // The request got no message, so remove its new consumer directly. No client has seen this consumer, so the removal
+            // must not trigger the auto-deletion of the queue.
             queue.Consumers.Remove(consumer);
             state.Consumers.Remove(consumer);
         }
@@ -76,7 +77,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             }
         }
 
-        // A classic queue reports its count without the expired messages that are now at its head.
+        // A classic queue now removes the expired messages at its head, so that the reported ready count does not include them.
         for (work = queue.Settings.Type == QueueType.Classic ? work : 0;
             work > 0 && queue.TryGetHead(out StoredMessage next) && moves.IsExpired(queue, next.Message);
             work--)
@@ -86,7 +87,10 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         }
     }
 
-    /// <summary>The consumer of a receive gets no later deliveries, so it is created as cancelled.</summary>
+    /// <summary>
+    /// Creates the consumer that holds the messages of a receive request. The consumer is created as cancelled, so that it gets
+    /// no later deliveries.
+    /// </summary>
     private Consumer AddConsumer(Queue queue, in Receive receive)
     {
         var consumer = new Consumer(

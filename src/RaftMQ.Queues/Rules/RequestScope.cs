@@ -19,7 +19,8 @@ internal sealed class RequestScope
     public uint? Epoch { get; private set; }
 
     /// <summary>
-    /// Whether the request ends a session or a run. Such a request has the budget of a time step to return messages.
+    /// Whether the request ends a session or a run. Such a request gets the same large budget as AdvanceTime, because it may
+    /// return many messages.
     /// </summary>
     public bool EndsSessions { get; set; }
 
@@ -29,7 +30,9 @@ internal sealed class RequestScope
     /// <summary>The steps of <see cref="Queues.Work"/> that the request has taken.</summary>
     public long Work { get; set; }
 
-    /// <summary>The steps that remain for dead letters. The last dead letter may exceed them.</summary>
+    /// <summary>
+    /// The steps that the request may still spend on dead letters. The last dead letter may take more steps than are left.
+    /// </summary>
     public long DeadLetterWork { get; private set; }
 
     /// <summary>Whether a dead letter had to wait because <see cref="DeadLetterWork"/> was spent.</summary>
@@ -47,7 +50,10 @@ internal sealed class RequestScope
 
     public void AllowDeadLetters(long work) => (DeadLetterWork, HasPostponed) = (work, false);
 
-    /// <summary>Counts the steps of a dead letter. The steps of its copies are counted when the copies are made.</summary>
+    /// <summary>
+    /// Subtracts the steps of a dead letter from <see cref="DeadLetterWork"/>. This method does not add to <see cref="Work"/>:
+    /// the steps for the copies in the target queues are added there when the copies are made.
+    /// </summary>
     public void SpendOnDeadLetter(long steps) => DeadLetterWork -= steps;
 
     /// <summary>Dequeues the changed queue with the lowest id.</summary>

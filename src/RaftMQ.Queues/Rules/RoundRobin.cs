@@ -8,7 +8,9 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal static class RoundRobin
 {
-    /// <summary>Called after a delivery to a subscribed consumer.</summary>
+    /// <summary>
+    /// Updates the place of a subscribed consumer in the line, and its metered prefetch. Called after a delivery to the consumer.
+    /// </summary>
     public static void OnServed(EngineState state, Queue queue, Consumer consumer)
     {
         consumer.Prefetch -= consumer.IsMetered ? 1 : 0;
@@ -24,10 +26,13 @@ internal static class RoundRobin
         }
     }
 
-    /// <summary>Called after a consumer has changed and may be free again.</summary>
+    /// <summary>
+    /// Updates the place of a consumer in the line. Called after the consumer has changed, because it may be free again.
+    /// </summary>
     public static void Update(EngineState state, Queue queue, Consumer consumer)
     {
-        // A classic queue notices a full consumer only when its turn comes. Until then the consumer keeps its place.
+        // A classic queue notices that a consumer has reached its prefetch only when the consumer's turn comes. A consumer that
+        // becomes free before its turn keeps its place in the line.
         if (consumer.IsFree && (consumer.States & ConsumerStates.Free) == 0 && queue.Consumers.Subscribed > 1
             && (queue.Settings.Type == QueueType.Quorum || queue.LastServed > consumer.Turn || queue.Messages.Ready > 0))
         {

@@ -4,7 +4,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Settle"/>. A settle is never refused: each receipt has its own result.</summary>
+/// <summary>Executes <see cref="Settle"/>. A settle request is never refused: each receipt has its own result.</summary>
 internal sealed class Settling(EngineState state, RequestScope scope, MessageMoves moves, Subscribing subscribing)
 {
     public RequestResult Execute(in Settle settle)
@@ -34,7 +34,8 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             return SettleResult.Gone;
         }
 
-        // After its deadline a message has already returned. Only outcomes that remove it from the queue are still allowed.
+        // If the lease has expired, the message has already returned to the queue. Then only Accept, Reject and Discard are still
+        // allowed.
         bool isLate = Holder.IsQueue(stored.Holder)
             && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate

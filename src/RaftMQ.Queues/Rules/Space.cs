@@ -12,13 +12,17 @@ internal sealed class Space(EngineState state)
     private readonly Dictionary<Queue, (long Messages, long Bytes)> _planned = [];
     private (long Messages, long Bytes) _plannedInAll;
 
-    /// <summary>The memory of the planned publishes, and what the planned settles free.</summary>
+    /// <summary>
+    /// The memory that the publishes of the transaction will add, and the memory that its settle operations will free, in bytes.
+    /// </summary>
     private (long Added, long Freed) _plannedMemory;
 
     /// <summary>How many queues a transaction changes.</summary>
     public int PlannedQueues => _planned.Count;
 
-    /// <summary>The most <see cref="Footprint"/> that a message adds in these queues.</summary>
+    /// <summary>
+    /// An upper bound for the memory that a message adds if it is stored in these queues, in bytes of <see cref="Footprint"/>.
+    /// </summary>
     public static long MemoryBytesOf(List<Queue> queues, Origin? origin)
     {
         long bytes = queues.Count > 1 ? Footprint.SharedBody : 0;
@@ -77,7 +81,8 @@ internal sealed class Space(EngineState state)
         queue.ExceededLimit(1, queue.SizeOf(message.Length, message.BodyLength)) == QueueSetting.None;
 
     /// <summary>Counts a message that a transaction will add to a queue, or remove.</summary>
-    /// <param name="messages">1 or −1. In a classic or quorum queue, a settled message frees no space.</param>
+    /// <param name="messages">1 for an added message, −1 for a removed message. In a classic or quorum queue, a settled message
+    /// frees no space.</param>
     /// <param name="length">The length of the message's content.</param>
     /// <param name="countsBody">Whether the bytes also count for the virtual host.</param>
     public void Plan(Queue queue, int messages, long length, long bodyLength, bool countsBody)
@@ -103,8 +108,9 @@ internal sealed class Space(EngineState state)
     public void EndReservation() => _plannedMemory = default;
 
     /// <summary>
-    /// An idle target queue may get one message from the next memory reserve. Otherwise all messages of a retry cycle could be
-    /// waiting for memory, and no consumer could free any.
+    /// Checks the memory for moving a message to other queues. If the only target queue has no message for consumers, the move
+    /// may use the next memory reserve (<see cref="Growth.Definition"/>). Otherwise all messages that circle between a work queue
+    /// and its retry queue could wait for memory, and no consumer would get a message to free memory.
     /// </summary>
     private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin)
     {

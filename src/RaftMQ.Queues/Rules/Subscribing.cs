@@ -85,7 +85,8 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     }
 
     /// <summary>
-    /// Ends a consumer. Its messages return when its queue is served. If the consumer has already ended, the first ending holds.
+    /// Ends a consumer. Its messages return when its queue is served. If the consumer has already ended, the first reason for the
+    /// end is kept.
     /// </summary>
     /// <param name="withNode">Whether the consumer ends because the run of its node has ended.</param>
     public void End(Consumer consumer, ConsumerEnding ending, bool withNode = false)

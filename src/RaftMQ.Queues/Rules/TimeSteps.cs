@@ -4,13 +4,13 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Executes <see cref="Operations.AdvanceTime"/>: a bounded part of what is due, then a bounded part of the work that earlier
-/// requests left.
+/// Executes <see cref="Operations.AdvanceTime"/>. First handles deadlines that have passed, and then continues work that earlier
+/// requests left unfinished. Both parts have a budget.
 /// </summary>
 internal sealed class TimeSteps(
     EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal, Cleanup cleanup)
 {
-    /// <summary>The most queues that evict expired deduplication ids in one time step.</summary>
+    /// <summary>The maximum number of queues that evict expired deduplication ids in one AdvanceTime.</summary>
     private const int MaxDrops = 1_000;
 
     public RequestResult Execute()
@@ -22,13 +22,17 @@ internal sealed class TimeSteps(
         return default;
     }
 
-    /// <summary>Splits half of the budget equally among the virtual hosts, so that one backlog delays no other host.</summary>
+    /// <summary>
+    /// Splits half of the budget equally among the virtual hosts, so that the backlog of one virtual host does not delay the
+    /// others.
+    /// </summary>
     private void Share(VirtualHostState[] hosts, Action<VirtualHostState, int> run)
     {
         int half = state.Limits.WorkPerAdvance / 2;
         for (int i = 0; i < Math.Min(hosts.Length, half); i++)
         {
-            // One dead letter may exceed the share of its virtual host and starve the last hosts. So the order rotates.
+            // One dead letter may cost more than the share of its virtual host, and leave nothing for the last hosts in the list.
+            // So the host that comes first changes with the log time.
             bool isSpent = i > 0 && scope.Work >= state.Limits.MaxWorkPerEntry;
             scope.AllowDeadLetters(isSpent ? 0 : Math.Max(1, state.Limits.DeadLetterWork / hosts.Length));
             run(hosts[(state.NowMs + i) % hosts.Length], Math.Max(1, half / hosts.Length));
@@ -65,7 +69,10 @@ internal sealed class TimeSteps(
         }
     }
 
-    /// <summary>Does what is due in a queue.</summary>
+    /// <summary>
+    /// Handles the deadlines that have passed in a queue: ended holds, dead letters to retry, expired messages, and the expiry of
+    /// the queue itself.
+    /// </summary>
     /// <returns>The units of work that were used.</returns>
     private int DoDue(Queue queue, int work)
     {
@@ -112,7 +119,8 @@ internal sealed class TimeSteps(
         Message message = held.Message;
         if (held.Holder == Holder.Isolated && queue.Consumers.Subscribed == 0)
         {
-            // A receive gets isolated messages first and alone. So without a consumer the message can stay isolated.
+            // The queue has no subscribed consumer, so the message can stay isolated. A receive request still gets the message,
+            // because it gets isolated messages first and alone.
             queue.Messages.AddHeld(held.Position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
         }
         else if (held.Holder == Holder.Isolated)
@@ -130,7 +138,7 @@ internal sealed class TimeSteps(
         }
         else
         {
-            // The receipt stays open: the holder may still accept the message until it is delivered again.
+            // The receipt stays valid: the holder may still accept the message until it is delivered again.
             moves.Fail(queue, held.Position, message.Returned(Message.Flag.Redelivered), delayMs: null);
         }
     }

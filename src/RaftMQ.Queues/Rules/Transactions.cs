@@ -92,7 +92,9 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         return default;
     }
 
-    /// <summary>Checks that all receipts of a settle are valid, and plans the space that the settle frees.</summary>
+    /// <summary>
+    /// Checks that all receipts of a settle operation are valid, and records the space that the operation will free.
+    /// </summary>
     private bool Check(in Settle settle)
     {
         scope.Work += settle.Receipts.Count * Work.Visit;

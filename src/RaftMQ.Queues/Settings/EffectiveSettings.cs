@@ -55,7 +55,8 @@ public static class EffectiveSettings
             target = target with { RoutingKey = routingKey };
         }
 
-        // Without an explicit overflow mode, the API that set the limit gives the default: /v1 refuses, RabbitMQ drops.
+        // If no overflow mode is set, the default depends on the API that set the length limit. With /v1, a full queue refuses
+        // publishes. With RabbitMQ's APIs, a full queue drops old messages.
         bool refusesByDefault = HasLimit(queue.Changes)
             || (policy?.Kind == PolicyKind.Native && HasLimit(policy.Settings.Where(setting => !own.Names(setting))))
             || (type == QueueType.Native && !HasLimit(policy?.Settings) && !HasLimit(operatorPolicy?.Settings));
@@ -105,7 +106,10 @@ public static class EffectiveSettings
         return isOwn || isInPolicy || isInOperator;
     }
 
-    /// <summary>A quorum queue does not have <c>reject-publish-dlx</c>, and drops its head instead.</summary>
+    /// <summary>
+    /// Translates an overflow mode to the mode that a queue of this type uses. A quorum queue does not support
+    /// <c>reject-publish-dlx</c>, and drops its head instead.
+    /// </summary>
     private static QueueOverflow OverflowOf(long mode, QueueType type, bool hasTarget) => (mode, type) switch
     {
         (SettingTable.DropHead, _) or ((long)QueueOverflow.RejectAndDeadLetter, QueueType.Quorum) =>

@@ -6,12 +6,12 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// What clients have declared for a queue: its type, the arguments as they were written, and the settings that were set through
-/// <c>/v1</c>. A queue stores only this declaration, and <see cref="EffectiveSettings"/> derives everything else. Immutable.
+/// The declaration of a queue: its type, the arguments as they were written, and the settings that were set through <c>/v1</c>. A
+/// queue stores only this declaration, and <see cref="EffectiveSettings"/> derives everything else. Immutable.
 /// </summary>
 public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
 {
-    /// <summary>The most bytes of <see cref="Arguments"/>.</summary>
+    /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
     /// <summary>The argument that names the type.</summary>
@@ -27,11 +27,12 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public QueueType Type { get; }
 
     /// <summary>
-    /// AMQP's durable flag, which is only compared with later declarations. Null if no RabbitMQ client declared the queue.
+    /// AMQP's durable flag. The flag has no effect, except that later declarations must have the same value. Null if no RabbitMQ
+    /// client declared the queue.
     /// </summary>
     public bool? Durable { get; }
 
-    /// <summary>The arguments as they were written.</summary>
+    /// <summary>The arguments as the client wrote them.</summary>
     public FieldTable Arguments { get; }
 
     /// <summary>The settings without any policy.</summary>
@@ -80,7 +81,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     internal SettingChanges Changes { get; }
 
     /// <summary>
-    /// The values that the queue sets explicitly. A policy replaces defaults, but does not simply replace these values.
+    /// The values that the queue sets explicitly, through arguments or <c>/v1</c>. A policy always overrides a default, but it
+    /// overrides these values only as the merge rule of each setting allows.
     /// </summary>
     internal SettingChanges Own => field ??= Durable is null ? Changes : ReadArguments().Then(Changes).WithoutNulls(Type);
 
@@ -88,16 +90,19 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     internal int TextBytes => Arguments.Encoded.Length
         + (Changes.DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0);
 
-    /// <summary>The steps of <see cref="Work"/> for reading or comparing the arguments. A field has at least 2 bytes.</summary>
+    /// <summary>
+    /// The steps of <see cref="Work"/> for reading or comparing the arguments. One step per byte is enough, because a field has
+    /// at least 2 bytes.
+    /// </summary>
     internal int WorkToRead => Durable is null ? 0 : Work.Definition + Arguments.Encoded.Length;
 
-    /// <summary>A queue that has exactly these settings while no policy applies.</summary>
+    /// <summary>Creates the declaration of a queue that has exactly these settings while no policy applies.</summary>
     public static QueueDeclaration Of(QueueSettings settings)
     {
         SettingChanges changes = SettingChanges.To(settings);
         if (settings.Type != QueueType.Native)
         {
-            // These two settings would otherwise be derived from other settings.
+            // Store these two settings explicitly. Otherwise they would be derived from other settings.
             changes.Put(QueueSetting.Overflow, (long)settings.Overflow);
             changes.Put(QueueSetting.CountedFailures, (long)settings.CountedFailures);
         }
@@ -105,11 +110,15 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         return changes.IsEmpty ? Default : new QueueDeclaration(settings.Type, null, default, changes);
     }
 
-    /// <summary>A native queue that explicitly <see cref="Sets"/> these values, even values that equal the default.</summary>
+    /// <summary>
+    /// Creates the declaration of a native queue that explicitly <see cref="Sets"/> these values, even values that equal the
+    /// default.
+    /// </summary>
     public static QueueDeclaration Of(SettingChanges changes) => Default.Having(changes.WithoutNulls(QueueType.Native));
 
     /// <summary>
-    /// A queue as a RabbitMQ client declares it. Only a declaration without a <see cref="Fault"/> may create a queue.
+    /// Creates a declaration from the values that a RabbitMQ client sends. Only a declaration without a <see cref="Fault"/> may
+    /// create a queue.
     /// </summary>
     /// <param name="type">Classic or quorum.</param>
     /// <param name="arguments">At most <see cref="MaxArgumentBytes"/>.</param>
@@ -194,9 +203,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public override string ToString() => $"{Type}: {Own}";
 
     /// <summary>
-    /// This declaration after a <see cref="ChangeQueue"/>. A value that equals what the arguments and defaults give removes the
-    /// earlier change, so a change can be undone. A value that is already in effect is not stored, because it may come from a
-    /// policy.
+    /// Returns this declaration with the changes of a <see cref="ChangeQueue"/>. If the arguments and defaults already give a new
+    /// value, the earlier change of that setting is removed, so a change can be undone. If a new value is already in effect, the
+    /// value is not stored, because it may come from a policy.
     /// </summary>
     internal QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
     {
@@ -252,7 +261,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         Type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(Type, Durable, Arguments, changes);
 
     /// <summary>
-    /// Also reads the arguments of the other RabbitMQ queue type, because a native queue is compared with them.
+    /// Translates the arguments to settings. Arguments that belong only to the other RabbitMQ queue type are included, because
+    /// they matter when this declaration is compared with that of a native queue.
     /// </summary>
     private SettingChanges ReadArguments()
     {

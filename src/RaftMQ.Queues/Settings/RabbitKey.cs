@@ -4,7 +4,7 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues;
 
-/// <summary>What a key or a policy can apply to.</summary>
+/// <summary>The queue types and exchanges that a key or a policy can apply to.</summary>
 [Flags]
 public enum Targets
 {
@@ -86,8 +86,8 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
     }
 
     /// <summary>
-    /// Translates fields to settings. If two keys set the same setting, the lower value wins for a limit, and otherwise the later
-    /// key.
+    /// Translates fields to settings. If two keys set the same setting, the later key wins. If that setting is a limit, the lower
+    /// value wins instead.
     /// </summary>
     /// <param name="find">Returns the field of a key, if the table has the field and its value is allowed.</param>
     internal static SettingChanges Read(Func<RabbitKey, Field?> find)
@@ -168,9 +168,9 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     };
 
     /// <summary>
-    /// RabbitMQ's limit counts the allowed returns. The setting also counts the final failure, so it is higher by one. RabbitMQ
-    /// does not check the argument: a negative or non-numeric value means no limit. So does a value that the failure count cannot
-    /// reach.
+    /// The values of <c>delivery-limit</c>. RabbitMQ's limit counts the allowed returns. The setting also counts the final
+    /// failure, so it is higher by one. RabbitMQ does not validate the argument: a negative or non-numeric value means no limit.
+    /// A value that is too high for the failure counter also means no limit.
     /// </summary>
     internal static readonly KeyValues DeliveryLimit = new(
         "a whole number, negative for no limit",
@@ -186,7 +186,10 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         ForArgument = Any,
     };
 
-    /// <summary>RabbitMQ does not check the argument: a value that is not an integer means no limit.</summary>
+    /// <summary>
+    /// The values of <c>consumer-timeout</c>. RabbitMQ does not check the argument: a value that is not an integer means no
+    /// limit.
+    /// </summary>
     internal static readonly KeyValues ConsumerTimeout = Number(0) with
     {
         Read = value => value is long ms ? Math.Max(0, ms) : null,
@@ -196,7 +199,9 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     /// <summary>The check for a queue argument, if RabbitMQ checks the argument differently from the policy key.</summary>
     internal KeyValues? ForArgument { get; init; }
 
-    /// <summary>The value of a field. Timestamps, lists and tables are not decoded, because no key accepts them.</summary>
+    /// <summary>
+    /// Decodes the value of a field. Timestamps, lists and tables are left encoded, because no key accepts them.
+    /// </summary>
     internal static object? Of(Field field) => field.Type is 'T' or 'D' or 'A' or 'F' or 'x'
         ? (field.Type, new Utf8Text(field.Value))
         : field.ToObject();
@@ -216,7 +221,9 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         value => (long)value!,
         number => number >= min ? number : null);
 
-    /// <summary>Milliseconds. RabbitMQ limits only the argument to ten years.</summary>
+    /// <summary>
+    /// The values of a duration in milliseconds. RabbitMQ limits a queue argument to ten years, but not a policy key.
+    /// </summary>
     internal static KeyValues Duration(long min) => Number(min) with { ForArgument = Number(min, 315_360_000_000) };
 
     internal static KeyValues Switch(long on, long off) => new(

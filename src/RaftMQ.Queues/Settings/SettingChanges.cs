@@ -16,13 +16,13 @@ public sealed class SettingChanges
 
     private SettingChanges(NumberedValues values) => _values = values;
 
-    /// <summary>Whether no setting is named.</summary>
+    /// <summary>Whether this object changes no setting.</summary>
     public bool IsEmpty => _values.Count == 0 && !_namesDeadLetters;
 
-    /// <summary>The new dead-letter target; null if it is removed or not named.</summary>
+    /// <summary>The new dead-letter target; null if the target is removed or stays unchanged.</summary>
     public DeadLetterTarget? DeadLetters { get; private set; }
 
-    /// <summary>How many settings are named.</summary>
+    /// <summary>The number of settings that this object changes.</summary>
     internal int Count => _values.Count + (_namesDeadLetters ? 1 : 0);
 
     /// <summary>The changes that turn the defaults of the queue type into these settings.</summary>
@@ -83,7 +83,7 @@ public sealed class SettingChanges
     internal bool TryGet(QueueSetting setting, out long? value) => _values.TryGetValue((byte)setting, out value);
 
     /// <summary>
-    /// Sets a value without a check. The value may be <see cref="SettingTable.DropHead"/>, which is never encoded.
+    /// Sets a value without checking its range. The value may be <see cref="SettingTable.DropHead"/>, which is never encoded.
     /// </summary>
     internal void Put(QueueSetting setting, long? value) => _values[(byte)setting] = value;
 
@@ -108,8 +108,8 @@ public sealed class SettingChanges
         Where((setting, value) => (value ?? EffectiveSettings.DefaultsOf(type)[setting]) is not null, DeadLetters is not null);
 
     /// <summary>
-    /// Adapts settings of <c>/v1</c> for RabbitMQ clients. RabbitMQ drops by default, so a refusing overflow mode must be
-    /// explicit.
+    /// Adapts settings of <c>/v1</c> for RabbitMQ clients. In RabbitMQ, a full queue drops old messages by default. So if the
+    /// queue refuses publishes instead, the result states the overflow mode explicitly.
     /// </summary>
     internal SettingChanges ForRabbitMq()
     {

@@ -23,14 +23,14 @@ public enum SettingMerge
 /// </summary>
 /// <param name="Range">The allowed values. Empty for the dead-letter target, which is not a number.</param>
 /// <param name="Get">Reads the value.</param>
-/// <param name="With">Copies settings with another value.</param>
+/// <param name="With">Returns a copy of the given settings in which this setting has a new value.</param>
 public sealed record SettingRow(
     QueueSetting Setting, ValueRange Range, Func<QueueSettings, long?> Get, Func<QueueSettings, long?, QueueSettings> With)
 {
     /// <summary>The name in JSON, for example <c>maxFailures</c>.</summary>
     public string Name { get; } = char.ToLowerInvariant($"{Setting}"[0]) + $"{Setting}"[1..];
 
-    /// <summary>One or two sentences for users.</summary>
+    /// <summary>The description of the setting for users, in one or two sentences.</summary>
     public required string Help { get; init; }
 
     /// <summary>The names of the values, if the setting is a choice.</summary>

@@ -41,8 +41,8 @@ public enum QueueSetting : byte
 public static class SettingTable
 {
     /// <summary>
-    /// RabbitMQ's overflow mode <c>drop-head</c>, which becomes a <see cref="QueueOverflow"/> when the dead-letter target is
-    /// known.
+    /// The value for RabbitMQ's overflow mode <c>drop-head</c>. The value is translated to a <see cref="QueueOverflow"/> later,
+    /// because the result depends on whether the queue has a dead-letter target.
     /// </summary>
     internal const long DropHead = 4;
 

@@ -3,7 +3,7 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>One generation of a <see cref="KeyTable"/> at one moment.</summary>
+/// <summary>A captured generation of a <see cref="KeyTable"/>. A generation is a group of keys of about the same age.</summary>
 /// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>
 /// <param name="Owners">How many keys each virtual host has in the generation, sorted by the id of the virtual host.</param>
 internal readonly record struct CapturedKeys(

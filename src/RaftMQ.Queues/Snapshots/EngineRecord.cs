@@ -7,7 +7,10 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The scalars of <see cref="EngineState"/>.</summary>
 internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, EngineLimits Limits, QueueCounters Deleted)
 {
-    /// <summary>The size of the state. Derived, but stored so that a node knows the size before it restores the state.</summary>
+    /// <summary>
+    /// The size of the state in memory, in bytes. The size could be derived, but it is stored so that a node can check it before
+    /// it restores the state.
+    /// </summary>
     public long MemoryBytes { get; private init; }
 
     public uint NextQueue { get; private init; }

@@ -3,15 +3,15 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>
-/// Delta encoding: writes each message as the difference to the previous message. Neighbours are alike, so nearly all differences
-/// are small, and a message takes about 10 bytes.
+/// Delta encoding: writes each message as the difference to the previous message. Consecutive messages are similar, so nearly all
+/// differences are small, and a message takes about 10 bytes.
 /// </summary>
 internal struct MessageDifference
 {
     /// <summary>
-    /// The most bytes of a message, summed in the order of the fields. The sequence numbers and log indexes of neighbours rarely
-    /// differ by more than 17 billion. <see cref="SnapshotEncoder.MaxBytesOf"/> reserves space in each queue for a larger
-    /// difference.
+    /// The maximum size of an encoded message, in bytes. The terms of the sum are in the order of the fields. The sum assumes
+    /// that the sequence numbers and log indexes of consecutive messages differ by at most 17 billion. For the rare larger
+    /// difference, <see cref="SnapshotEncoder.MaxBytesOf"/> reserves extra space in each queue.
     /// </summary>
     public const int MaxBytes = 5 + 5 + 4 + 4 + 6 + 4 + 6 + 4 + 3 + 3;
 
@@ -73,8 +73,8 @@ internal struct MessageDifference
     private static long HeadLengthOf(in Message message) => message.Length - message.BodyLength;
 
     /// <summary>
-    /// Within an entry, a message's content follows the content of the previous message. In the next entry, the content often has
-    /// the same offset.
+    /// Predicts the offset of the next message, so that only a small difference is stored. Within an entry, a message's content
+    /// follows the content of the previous message. In the next entry, the content often has the same offset.
     /// </summary>
     private readonly long ExpectedOffset(ulong entry) => _message.Offset + (entry == _message.Entry ? _message.Length : 0L);
 }

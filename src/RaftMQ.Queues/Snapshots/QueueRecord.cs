@@ -25,10 +25,13 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public bool HadConsumer { get; private init; }
 
-    /// <summary>Whether the queue is among the <see cref="QueueTable.Remains"/>.</summary>
+    /// <summary>Whether the queue was deleted and still waits for cleanup; see <see cref="QueueTable.Remains"/>.</summary>
     public bool IsDeleted { get; private init; }
 
-    /// <summary>The name of the policy, or empty. Stored because matching all queues again can take very long.</summary>
+    /// <summary>
+    /// The name of the policy, or empty. The name is stored because matching all queues against all policies during a restore can
+    /// take very long.
+    /// </summary>
     public Utf8Text Policy { get; private init; }
 
     public Utf8Text OperatorPolicy { get; private init; }

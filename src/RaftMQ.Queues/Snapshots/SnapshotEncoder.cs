@@ -7,8 +7,9 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>
 /// Writes a captured state in chunks. The layout: the format (1 byte); the engine's record; the counts of the next seven lists;
 /// runs, virtual hosts, policies, exchanges, consumers, queues and bindings; the generations of request keys. The record of a
-/// queue is followed by its ready messages, held messages, origins and deduplication ids. The remains of deleted queues follow
-/// the other queues. Users, permissions and tokens are last, if there have ever been any. No record crosses the end of a chunk.
+/// queue is followed by its ready messages, held messages, origins and deduplication ids. Deleted queues that still wait for
+/// cleanup follow the other queues. Users, permissions and tokens are last, if there have ever been any. No record crosses the
+/// end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
@@ -21,16 +22,21 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int ConsumerBytes = 64;
     private const int MaxQueueBytes = 396;
 
-    /// <summary>The names and the settings of a policy, without <see cref="Policy.TextBytes"/>.</summary>
+    /// <summary>
+    /// The maximum size of the names and the settings of a policy, not counting <see cref="Policy.TextBytes"/>.
+    /// </summary>
     private const int MaxPolicyBytes = (3 * 256) + 250;
 
-    /// <summary>The id, the name, the deletion flag, and a limit for each resource.</summary>
+    /// <summary>The maximum size of a virtual host: the id, the name, the deletion flag, and a limit for each resource.</summary>
     private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count);
 
-    /// <summary>The holder and the deadline of a held message.</summary>
+    /// <summary>The maximum size of the holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
 
-    /// <summary>A key, plus the generation and the count for a virtual host that the key may be the first to need.</summary>
+    /// <summary>
+    /// The maximum size of a key. The size includes the header of a generation (a group of keys of similar age) and the key count
+    /// of a virtual host, because any key may be the first that needs them.
+    /// </summary>
     private const int MaxKeyBytes = 32 + 16 + 8;
 
     private readonly PayloadWriter _writer = new(chunkBytes);
@@ -73,7 +79,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         }
     }
 
-    /// <summary>Writes one record for each step.</summary>
+    /// <summary>Writes all records lazily: each step of the enumeration writes one record.</summary>
     private IEnumerable<Step> Records()
     {
         _writer.Byte(Format);
@@ -192,7 +198,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         (ulong last, ulong? group) = (0, null);
         foreach ((ulong position, OriginPages.Reference reference) in queue.Origins.Items())
         {
-            // A length of 0 continues the group of the previous message.
+            // A length of 0 means that the message shares the origin of the previous message.
             ReadOnlyMemory<byte> encoded = reference.Group == group ? default : reference.Origin.Encoded;
             _writer.SignedNumber((long)(position - last));
             _writer.Number(encoded.Length);

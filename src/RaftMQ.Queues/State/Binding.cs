@@ -45,7 +45,8 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     public int Words => source.Settings.Type == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
 
     /// <summary>
-    /// What the binding counts towards limits. A long topic pattern counts more, because removing it takes longer.
+    /// The number of bindings that this binding counts as for the limits. A long topic pattern counts as several bindings,
+    /// because removing it takes longer.
     /// </summary>
     public int Weight => Math.Max(1, (Words + WordsPerWeight - 1) / WordsPerWeight);
 

@@ -1,9 +1,12 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>Keeps the tables of the state bounded and their ids unique, however long clients add and remove objects.</summary>
+/// <summary>
+/// Helper methods that shrink the tables of the state and find unused ids. They keep memory bounded and ids unique, even if
+/// clients add and remove objects forever.
+/// </summary>
 internal static class Collections
 {
-    /// <summary>A table shrinks when it has this many slots for each item. The cost is amortised.</summary>
+    /// <summary>A table is shrunk when its capacity is more than this many times its item count. The cost is amortised.</summary>
     private const int SlotsPerItem = 4;
 
     /// <summary>The first id from <paramref name="next"/> on that is neither 0 nor in use. Ids wrap after 2³².</summary>

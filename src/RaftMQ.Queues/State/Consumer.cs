@@ -2,7 +2,9 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>A consumer of one queue. The consumer of a receive is created as cancelled.</summary>
+/// <summary>
+/// A consumer of one queue. The consumer of a receive request is created as cancelled, so that it gets no further deliveries.
+/// </summary>
 /// <param name="id">run &lt;&lt; 32 | id within the run.</param>
 /// <param name="session">The id of the session. The lower 32 bits are 0 if the consumer has no session.</param>
 /// <param name="since">The creation order: an older consumer has a lower value.</param>
@@ -28,13 +30,19 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <summary>The user whose share the consumer counts towards (<see cref="Users.User.TagOf"/>); 0 for no user.</summary>
     public ulong User { get; init; }
 
-    /// <summary>Among consumers of equal priority, the lowest rank becomes the single active consumer first.</summary>
+    /// <summary>
+    /// The order in which waiting consumers become active. Among consumers of equal priority, the lowest rank becomes the single
+    /// active consumer first.
+    /// </summary>
     public ushort Rank { get; init; }
 
     /// <summary>The place in the round robin: among free consumers of equal priority, the lowest turn is served next.</summary>
     public ulong Turn { get; set; }
 
-    /// <summary>The most messages that the consumer may hold; if <see cref="IsMetered"/>, the remaining deliveries.</summary>
+    /// <summary>
+    /// The maximum number of messages that the consumer may hold. If <see cref="IsMetered"/> is set, the value is instead the
+    /// number of deliveries that the consumer may still get.
+    /// </summary>
     public int Prefetch { get; set; }
 
     public bool IsMetered { get; set; }

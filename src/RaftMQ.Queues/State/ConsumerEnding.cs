@@ -9,6 +9,6 @@ internal enum ConsumerEnding : byte
     /// <summary>The consumer was closed, or the run of its node ended. No failure is counted.</summary>
     Closed,
 
-    /// <summary>The client disconnected without closing. Each message counts a failure.</summary>
+    /// <summary>The client disconnected without closing. A failure is counted for each message that the consumer holds.</summary>
     Lost,
 }

@@ -11,7 +11,8 @@ namespace RaftMQ.Queues.State;
 /// <param name="Turn">The place in the round robin.</param>
 /// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled and metered, 2 for the
 /// ending.</param>
-/// <param name="Queue">The id of the queue. The field is wider than needed, because the hash would include padding.</param>
+/// <param name="Queue">The id of the queue. The field has 64 bits so that the struct has no padding bytes, which would be
+/// hashed.</param>
 internal readonly record struct ConsumerRecord(
     ulong Session, ulong Since, ulong User, long Priority, ulong Turn, ulong Bits, ulong Queue) : IPageValue
 {

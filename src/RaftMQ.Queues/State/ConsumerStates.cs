@@ -10,6 +10,6 @@ internal enum ConsumerStates : byte
     Idle = 4,
     Ended = 8,
 
-    /// <summary>Subscribed, and holds messages.</summary>
+    /// <summary>The consumer is subscribed and holds messages.</summary>
     Busy = 16,
 }

@@ -38,7 +38,7 @@ internal sealed class EngineMemory
 
     public PageStore<ulong, OriginPages.Reference> Origins { get; }
 
-    /// <summary>The most bytes that all origins take in a snapshot.</summary>
+    /// <summary>An upper bound for the size of all origins in a snapshot, in bytes.</summary>
     public long EncodedOriginBytes { get; set; }
 
     public PageStore<Pair, PairSet.Nothing> Indexes { get; }

@@ -9,7 +9,10 @@ internal sealed class EngineState
     /// <summary>The values of <see cref="Growth"/> are fractions with this denominator.</summary>
     private const int Parts = 64;
 
-    /// <summary>Above the memory limit, consumers, keys and accounts may each still use the limit divided by this.</summary>
+    /// <summary>
+    /// The divisor for the memory reserves. Even when the cluster is above its memory limit, consumers, keys and accounts may
+    /// each still use up to 1/16 of that limit.
+    /// </summary>
     private const int ReserveDivisor = 16;
 
     public EngineState()
@@ -62,7 +65,9 @@ internal sealed class EngineState
 
     public PolicyTable Policies { get; }
 
-    /// <summary>The memory of accounts counts for the cluster, and for no virtual host.</summary>
+    /// <summary>
+    /// The users, permissions and tokens. Their memory counts towards the limit of the cluster, but not towards any virtual host.
+    /// </summary>
     public Accounts Accounts
     {
         get;
@@ -82,10 +87,11 @@ internal sealed class EngineState
     }
 
     /// <summary>
-    /// The check that every rule makes before it uses more of a resource: the limit of the virtual host, the limit of the
-    /// cluster, and the share of the virtual host. Changes nothing.
+    /// Checks whether a virtual host may use more of a resource. The method checks the limit of the virtual host, the limit of
+    /// the cluster, and the virtual host's share of the cluster's limit. Every rule calls this method before it uses more of a
+    /// resource. The method changes nothing.
     /// </summary>
-    /// <param name="host">A virtual host that is being deleted may not grow.</param>
+    /// <param name="host">The virtual host. If it is being deleted, any additional amount is refused.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
     /// <param name="amount">The additional amount. 0 or less is never refused, even above a limit.</param>
     /// <returns>A refusal, or the default.</returns>
@@ -121,8 +127,9 @@ internal sealed class EngineState
     }
 
     /// <summary>
-    /// Checks the memory for a consumer or a key. Clients need both to free memory. So a virtual host gets a few consumers and
-    /// keys even above its share, and the cluster gets a few even above a limit that was lowered.
+    /// Checks the memory for a new consumer or idempotency key. Clients need both to consume messages, which frees memory. So a
+    /// virtual host may have a few consumers and keys even when it is above its share. The cluster may also have a few when it is
+    /// above a limit that was lowered.
     /// </summary>
     /// <param name="resource">Consumers or keys.</param>
     /// <param name="bytesOfEach">The <see cref="Footprint"/> of one consumer or key.</param>
@@ -136,15 +143,17 @@ internal sealed class EngineState
             : refused;
     }
 
-    /// <summary>Checks memory that belongs to no virtual host yet.</summary>
+    /// <summary>
+    /// Checks the cluster's memory limit for an object that belongs to no virtual host: an account, or a new virtual host.
+    /// </summary>
     /// <param name="bytes">The additional memory.</param>
     /// <param name="bytesOfKind">The memory that objects of the same kind already use.</param>
     public RequestResult CheckCluster(long bytes, long bytesOfKind) => bytes <= 0 || FitsCluster(bytes, bytesOfKind) ? default
         : Reached(Resource.MemoryBytes, LimitScope.Cluster, Limits.MaxMemoryBytes);
 
     /// <summary>
-    /// Checks the limits for a new consumer. Read permission is enough to add consumers, so the users of a virtual host divide
-    /// its share by the rule that divides the cluster's limit among virtual hosts.
+    /// Checks the limits for a new consumer. Any user with read permission can add consumers, so each user gets only a share of
+    /// the consumers that the virtual host may have. The rule for this share is the same as for the shares of virtual hosts.
     /// </summary>
     /// <param name="user">See <see cref="Consumer.User"/>.</param>
     public RequestResult CheckConsumer(Queue queue, ulong user)

@@ -17,7 +17,8 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     public ExchangeSettings Settings => settings;
 
     /// <summary>
-    /// The policy in force. After the exchange was added to the topology, use <see cref="Topology.SetPolicy"/>.
+    /// The policy that applies to the exchange. After the exchange was added to the topology, change the policy only with
+    /// <see cref="Topology.SetPolicy"/>.
     /// </summary>
     public Policy? Policy { get; set; }
 
@@ -36,7 +37,10 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// <summary>The outgoing and incoming bindings, each once.</summary>
     public IEnumerable<Binding> Bindings => Outgoing.Concat(Incoming.Where(binding => binding.Source != this));
 
-    /// <summary>Whether the exchange has lost its name, and only waits for the removal of its bindings.</summary>
+    /// <summary>
+    /// Whether the exchange was deleted. A deleted exchange cannot be found by name, and stays only until its bindings are
+    /// removed.
+    /// </summary>
     public bool IsDeleted { get; set; }
 
     /// <summary>The <see cref="Footprint"/> of the exchange.</summary>

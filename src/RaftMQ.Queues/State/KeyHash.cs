@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.State;
 
 /// <summary>The part of a key's hash that a <see cref="KeyTable"/> works with.</summary>
 /// <param name="Place">The sort key under which the record is stored.</param>
-/// <param name="Check">Distinguishes keys with the same place.</param>
+/// <param name="Check">More bits of the hash, which distinguish keys that have the same sort key.</param>
 internal readonly record struct KeyHash(ulong Place, uint Check)
 {
     public static KeyHash Of(ReadOnlySpan<byte> key)

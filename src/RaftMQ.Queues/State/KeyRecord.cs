@@ -4,8 +4,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// What is remembered for a key, in 24 bytes. Only 96 bits of the key's hash are stored, not the key. The chance of a collision
-/// among 4 million keys is below 10⁻¹⁵.
+/// The stored result and expiry time of an idempotency key or deduplication id, in 24 bytes. Only 96 bits of the key's hash are
+/// stored, not the key. The chance of a collision among 4 million keys is below 10⁻¹⁵.
 /// </summary>
 /// <param name="Value">8 bytes of the result; see <see cref="KeyResult"/>.</param>
 /// <param name="SmallValue">4 bytes of the result.</param>

@@ -3,8 +3,9 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// Remembers keys for exactly one window of log time. Keys are grouped by age into generations, each a quarter of the window
-/// long. A generation is evicted whole: no loop removes keys one by one.
+/// Stores idempotency keys or deduplication ids, each for a fixed duration of log time (the window). The keys are grouped by age.
+/// A group is called a generation, and covers a quarter of the window. A generation is evicted as a whole, so no loop removes
+/// keys one by one.
 /// </summary>
 /// <param name="store">Allocates the pages, and counts the keys of all tables that share the store.</param>
 /// <param name="identity">The hash seed; see <see cref="Identity"/>.</param>
@@ -40,7 +41,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         }
     }
 
-    /// <summary>Finds what is remembered for a key.</summary>
+    /// <summary>Finds the stored record of a key. Returns false if the key is unknown or has expired.</summary>
     public bool TryGet(KeyHash key, long nowMs, out KeyRecord record)
     {
         // Search the newest generation first: a key that was reused after its window may be stored twice.
@@ -56,7 +57,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         return false;
     }
 
-    /// <summary>The <see cref="Footprint"/> that <see cref="Put"/> would add at most.</summary>
+    /// <summary>An upper bound for the memory that <see cref="Put"/> would add, in bytes of <see cref="Footprint"/>.</summary>
     public int BytesOfNext(VirtualHostState host, long nowMs, long windowMs) =>
         _generations is [.., var last] && last.ExpiresMs >= nowMs + windowMs && last.Owners.ContainsKey(host.Id)
             ? Footprint.Key
@@ -86,7 +87,10 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         Count(host, 1);
     }
 
-    /// <summary>Counts keys of the newest generation for a virtual host. Also used to restore a snapshot.</summary>
+    /// <summary>
+    /// Adds to the number of keys that a virtual host has in the newest generation, and to the usage of that host. Also used to
+    /// restore a snapshot.
+    /// </summary>
     public void Count(VirtualHostState host, long keys)
     {
         SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, uint queue)
 {
-    /// <summary>The most bytes that the position and the length of an origin take in a snapshot.</summary>
+    /// <summary>The maximum size of the position and the length that a snapshot writes before each origin, in bytes.</summary>
     private const int HeadBytes = 12;
 
     // The pages contain references, which cannot be hashed as bytes. So this class keeps the hash itself.
@@ -81,7 +81,8 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     /// <summary>The origin of one message.</summary>
     /// <param name="Origin">The object that all messages of the group share.</param>
-    /// <param name="Group">A position at or before the first message of the group, and after all earlier groups.</param>
+    /// <param name="Group">The id of the group. The id is a position that is at or before the first message of the group, and
+    /// after the messages of all earlier groups.</param>
     internal readonly record struct Reference(Origin Origin, ulong Group) : IPageValue
     {
         public uint Bytes => 0;

@@ -10,13 +10,15 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     /// <summary>The policies by virtual host, so that a queue scans only the policies of its own host; derived.</summary>
     private readonly Dictionary<uint, Policy[]> _ofHosts = [];
 
-    /// <summary>The highest priority first; equal priorities by name.</summary>
+    /// <summary>
+    /// All policies, the highest priority first. Policies of equal priority are sorted by virtual host and name.
+    /// </summary>
     public IReadOnlyList<Policy> InOrder => _policies;
 
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
 
-    /// <summary>The bytes of the longest name.</summary>
+    /// <summary>The length of the longest policy name, in bytes.</summary>
     public int MaxNameBytes { get; private set; }
 
     /// <summary>
@@ -37,8 +39,8 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     }
 
     /// <summary>
-    /// Sets the policies and the effective settings of a queue. A changed expiry counts from now, because it would otherwise
-    /// delete an idle queue.
+    /// Sets the policies and the effective settings of a queue. If the queue's expiry setting changes, the queue counts as used
+    /// now. Otherwise the new setting could delete an idle queue at once.
     /// </summary>
     public static void Change(Queue queue, Policy? policy, Policy? operatorPolicy, long nowMs)
     {

@@ -5,7 +5,10 @@ namespace RaftMQ.Queues.State;
 /// <summary>A queue with its settings, messages, consumers and deduplication ids.</summary>
 internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner)
 {
-    /// <summary>While this many dead letters are being retried, further dead letters wait untried, as in RabbitMQ.</summary>
+    /// <summary>
+    /// The maximum number of dead letters that are retried at the same time. Further dead letters wait without an attempt to send
+    /// them, as in RabbitMQ.
+    /// </summary>
     private const int MaxRetried = 32;
 
     /// <summary>A quorum queue delivers this many messages of high priority for each message of normal priority.</summary>
@@ -20,7 +23,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>The session that owns an exclusive queue; otherwise 0.</summary>
     public ulong Owner => owner;
 
-    /// <summary>The type and the arguments, with later changes.</summary>
+    /// <summary>The type and the arguments, including the changes that were made after the declaration.</summary>
     public required QueueDeclaration Declaration { get; set; }
 
     /// <summary>The effective settings: the declaration merged with the policies; derived.</summary>
@@ -38,7 +41,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public ulong NextSequence { get; set; } = 1;
 
     /// <summary>
-    /// The highest <see cref="Consumer.Turn"/> that got a message while the queue had several subscribed consumers.
+    /// The highest <see cref="Consumer.Turn"/> of any consumer that got a message while the queue had several subscribed
+    /// consumers.
     /// </summary>
     public ulong LastServed { get; set; }
 
@@ -51,15 +55,15 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public Consumer? Active { get; set; }
 
     /// <summary>
-    /// Until this log time, in milliseconds, an auto-delete queue survives consumers that end with their node. The reason: a
-    /// client has declared the queue again, and may be about to subscribe. 0 if nobody has declared the queue since the last
-    /// subscription.
+    /// The log time until which an auto-delete queue is kept even if its consumers end with their node's run, in milliseconds.
+    /// The queue is kept because a client has declared it again, and may be about to subscribe. 0 if nobody has declared the
+    /// queue since the last subscription.
     /// </summary>
     public long KeptUntilMs { get; set; }
 
     /// <summary>
-    /// The log time of the last use, in milliseconds. A use is a declaration, a receive, the end of a consumer, the end of a
-    /// receive's hold, or a change of the queue's expiry.
+    /// The log time of the last use, in milliseconds. A use is a declaration, a receive request, the end of a consumer, the end
+    /// of a hold by a receive request, or a change of the queue's expiry setting.
     /// </summary>
     public long UsedAtMs { get; set; }
 
@@ -69,7 +73,10 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// </summary>
     public long DeadLettersDueMs { get; set; }
 
-    /// <summary>How many new messages have left a quorum queue, modulo 3. At 2, a normal message has its turn.</summary>
+    /// <summary>
+    /// The counter by which a quorum queue alternates between its two priorities. It counts the messages that leave the ready set
+    /// for the first time, modulo 3. When the value is 2, a message of normal priority has its turn.
+    /// </summary>
     public byte PriorityTurn { get; set; }
 
     /// <summary>Whether a consumer has subscribed since the queue was created.</summary>
@@ -104,7 +111,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public QueueConsumers Consumers { get; } = new(memory, host);
 
-    /// <summary>What <see cref="QueueTable"/> has in its indexes for this queue; derived.</summary>
+    /// <summary>The values under which the indexes of <see cref="QueueTable"/> currently list this queue; derived.</summary>
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
     /// <summary>The deduplication ids of published messages.</summary>
@@ -145,8 +152,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
 
     /// <summary>
-    /// Whether the channel of a quorum queue's single active consumer is closing. The next consumer gets the returned messages
-    /// before the limits apply, as on RabbitMQ.
+    /// Whether a quorum queue is changing its single active consumer, because the channel of the current consumer is closing. As
+    /// in RabbitMQ, the next consumer then gets the returned messages before the length limits can evict them.
     /// </summary>
     public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Prefetch: 0 };
 
@@ -155,19 +162,21 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Rejects && ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
 
     /// <summary>
-    /// Whether a parked message must be dropped. The length limits of classic and quorum queues also bound parked messages.
+    /// Whether the queue has too many parked messages and must drop one. In classic and quorum queues, the length limits also
+    /// apply to the parked messages.
     /// </summary>
     public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked
         || (!IsNative && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
 
-    /// <summary>Whether a message that dies now must wait behind other dead letters.</summary>
+    /// <summary>Whether a new dead letter must wait behind other dead letters.</summary>
     public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
 
     /// <summary><see cref="DeadLettersDueMs"/>, or null if no waiting dead letter may be tried.</summary>
     public long? NextDeadLetterMs => Messages.DeadLetters > 0 && Messages.Retried < MaxRetried ? DeadLettersDueMs : null;
 
     /// <summary>
-    /// The time to live for stored messages. Classic and quorum queues apply theirs only when a message arrives.
+    /// The queue's time to live that is checked against stored messages. Null for classic and quorum queues, because they copy
+    /// their time to live into each message when it arrives.
     /// </summary>
     public long? StoredTimeToLiveMs => IsNative ? Settings.TimeToLiveMs : null;
 
@@ -190,8 +199,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         : QueueSetting.None;
 
     /// <summary>
-    /// Finds the head: the ready message that leaves next. The head is the first ready message, except in a quorum queue. There
-    /// an older message of normal priority gets every third turn, and returned messages come before new messages.
+    /// Finds the head: the ready message that leaves next. The head is the first ready message, except in a quorum queue. A
+    /// quorum queue prefers returned messages to new messages. Among new messages, every third turn goes to the first message of
+    /// normal priority, if that message is older.
     /// </summary>
     public bool TryGetHead(out StoredMessage head)
     {
@@ -233,11 +243,17 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Settings.ExpiresUnusedMs > 0 && !IsInUse ? UsedAtMs + Settings.ExpiresUnusedMs : long.MaxValue,
         KeptUntilMs > 0 && Settings.AutoDelete && Consumers.Subscribed == 0 ? KeptUntilMs : long.MaxValue);
 
-    /// <summary>As in RabbitMQ, a classic queue can expire while it has unacknowledged messages.</summary>
+    /// <summary>
+    /// Whether the queue is in use, so that it cannot expire. As in RabbitMQ, unacknowledged messages do not keep a classic queue
+    /// in use.
+    /// </summary>
     private bool IsInUse => Messages.DeadLetters > 0
         || (Settings.Type == QueueType.Classic ? Consumers.Subscribed : Consumers.Count + Messages.Held) > 0;
 
-    /// <summary>The log time at which something is due, in milliseconds.</summary>
+    /// <summary>
+    /// The log time of the queue's earliest deadline, in milliseconds: the end of a hold, the retry of a dead letter, or the
+    /// expiry of a message or of the queue.
+    /// </summary>
     public long NextDeadlineMs
     {
         get

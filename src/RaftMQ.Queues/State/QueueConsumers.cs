@@ -3,8 +3,9 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The consumers of a queue, in one set for each state; all derived. Free and idle consumers are sorted by
-/// <see cref="Consumer.TurnOrder"/>, the other sets by <see cref="Consumer.Order"/>.
+/// The consumers of a queue, in one set for each state. All sets are derived data. A free consumer can get a message, and an idle
+/// consumer is free and holds no message. Free and idle consumers are sorted by <see cref="Consumer.TurnOrder"/>, the other sets
+/// by <see cref="Consumer.Order"/>.
 /// </summary>
 internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 {
@@ -66,13 +67,13 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
         Update(consumer);
     }
 
-    /// <summary>The first subscribed consumer, or 0.</summary>
+    /// <summary>The id of the first subscribed consumer, or 0.</summary>
     public ulong First => FirstOf(_subscribed);
 
-    /// <summary>The first consumer that has to return messages, or 0.</summary>
+    /// <summary>The id of the first consumer that has ended and still holds messages to return, or 0.</summary>
     public ulong FirstEnded => FirstOf(_ended);
 
-    /// <summary>The consumer that gets the next message, or 0.</summary>
+    /// <summary>The id of the consumer that gets the next message, or 0.</summary>
     /// <param name="idle">Whether only a consumer that holds nothing qualifies.</param>
     public ulong Next(Queue queue, bool idle)
     {

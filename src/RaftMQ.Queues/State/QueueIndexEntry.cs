@@ -1,7 +1,10 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>What the indexes of <see cref="QueueTable"/> store for a queue: when the queue needs attention.</summary>
-/// <param name="DueMs">The log time at which something is due, in milliseconds.</param>
+/// <summary>
+/// The values that the indexes of <see cref="QueueTable"/> store for a queue. The values say when the engine must next process
+/// the queue.
+/// </summary>
+/// <param name="DueMs">The log time of the queue's earliest deadline, in milliseconds.</param>
 /// <param name="OldIdsMs">The log time at which deduplication ids can be evicted, in milliseconds.</param>
 /// <param name="HasWork">Whether serving the queue would change something.</param>
 /// <param name="NeedsHeaders">Whether dead letters wait for their headers.</param>

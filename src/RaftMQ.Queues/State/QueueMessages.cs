@@ -16,16 +16,25 @@ internal sealed class QueueMessages
     private readonly SharedBodies _sharedBodies;
     private readonly VirtualHostState _host;
 
-    /// <summary>Message counts, indexed by the holders <see cref="Holder.Delayed"/> to <see cref="Holder.Retried"/>.</summary>
+    /// <summary>
+    /// The number of messages that the queue itself holds, indexed by holder id (<see cref="Holder.Delayed"/> to
+    /// <see cref="Holder.Retried"/>).
+    /// </summary>
     private readonly long[] _heldByQueue = new long[Holder.Retried + 1];
 
-    /// <summary>Body bytes, indexed like <see cref="_heldByQueue"/>. Index 0 is for the ready messages.</summary>
+    /// <summary>
+    /// The total size of the message bodies for each holder, in bytes, indexed like <see cref="_heldByQueue"/>. Index 0 is for
+    /// the ready messages.
+    /// </summary>
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>The bytes of delayed and isolated messages.</summary>
     private long _waitingHeldBytes;
 
-    /// <summary>The messages between <see cref="CountNew"/> and <see cref="Forget"/>, including a detached message.</summary>
+    /// <summary>
+    /// The number of messages for which <see cref="CountNew"/> was called, but not yet <see cref="Forget"/>. A detached message
+    /// is included.
+    /// </summary>
     private long _counted;
 
     public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
@@ -73,7 +82,8 @@ internal sealed class QueueMessages
     public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash;
 
     /// <summary>
-    /// The body bytes of a holder from <see cref="Holder.Delayed"/> to <see cref="Holder.Retried"/>; 0 means ready.
+    /// The total body size of the messages of one holder, in bytes. The holder is one of <see cref="Holder.Delayed"/> to
+    /// <see cref="Holder.Retried"/>, or 0 for the ready messages.
     /// </summary>
     public long BodyBytesOf(ulong holder) => _bodyBytes[holder];
 
@@ -121,19 +131,23 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>Counts a new message in the usage of the virtual host, until <see cref="Forget"/>.</summary>
+    /// <summary>
+    /// Adds a new message to the resource usage of the virtual host. <see cref="Forget"/> subtracts the message again.
+    /// </summary>
     public void CountNew(in Message message) => CountInHost(message, 1);
 
-    /// <summary>Remembers how a message came into the queue.</summary>
+    /// <summary>Stores the origin of a message.</summary>
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
     /// <summary>Adds an origin from a snapshot.</summary>
     public void AddOrigin(ulong position, OriginPages.Reference reference) => _origins.Add(position, reference);
 
-    /// <summary>How a message came into the queue; null if it was published by the name of the queue.</summary>
+    /// <summary>The origin of a message; null if the message was published directly to the queue by name.</summary>
     public Origin? OriginOf(ulong position, in Message message) => message.HasOrigin ? _origins.Find(position) : null;
 
-    /// <summary>Releases the usage and the origin of a message that has left the queue.</summary>
+    /// <summary>
+    /// Subtracts a message that has left the queue from the usage of the virtual host, and removes the origin of the message.
+    /// </summary>
     public void Forget(ulong position, in Message message)
     {
         CountInHost(message, -1);
@@ -266,7 +280,7 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>The messages that a consumer or a receive holds.</summary>
+    /// <summary>The messages that a consumer or a receive request holds.</summary>
     private IEnumerable<StoredMessage> HeldByOthers()
     {
         for (ulong holder = Holder.Retried + 1; _byHolder.TryGetFrom(holder, 0, out Pair pair); holder = pair.First + 1)

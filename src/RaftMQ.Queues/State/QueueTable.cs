@@ -2,7 +2,7 @@ using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>All queues, with derived indexes of the queues that need attention.</summary>
+/// <summary>All queues, with derived indexes that find the queues with deadlines or unfinished work.</summary>
 internal sealed class QueueTable(EngineMemory memory)
 {
     private readonly Dictionary<QueueName, Queue> _byName = [];
@@ -35,7 +35,9 @@ internal sealed class QueueTable(EngineMemory memory)
     public uint FreeId =>
         Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _remains.ContainsKey(each));
 
-    /// <summary>The log time at which something is due in a queue, in milliseconds; 0 if a queue has work now.</summary>
+    /// <summary>
+    /// The log time of the earliest deadline in any queue, in milliseconds; 0 if a queue has unfinished work now.
+    /// </summary>
     public long NextDueMs => !_withWork.IsEmpty ? 0 : Math.Min(First(_due), First(_oldIds));
 
     public Queue? Find(QueueName name) => _byName.GetValueOrDefault(name);
@@ -44,7 +46,7 @@ internal sealed class QueueTable(EngineMemory memory)
 
     /// <summary>
     /// Deleted queues that still have messages or bindings, by id. Shared bodies and bindings are released one by one, which
-    /// would take too long for one request. Until they are released, they count for their virtual host.
+    /// would take too long for one request. Until they are released, they count towards the usage of their virtual host.
     /// </summary>
     public IReadOnlyCollection<Queue> Remains => _remains.Values;
 
@@ -100,7 +102,10 @@ internal sealed class QueueTable(EngineMemory memory)
         UpdateRemains(queue);
     }
 
-    /// <summary>Call after a deleted queue has changed. Forgets the queue when it has no messages and no bindings left.</summary>
+    /// <summary>
+    /// Keeps a deleted queue in <see cref="Remains"/> while it has messages or bindings, and forgets the queue otherwise. Call
+    /// this method after each change of a deleted queue.
+    /// </summary>
     public void UpdateRemains(Queue queue)
     {
         if (queue.Messages.Count > 0 || queue.Bindings.Count > 0)

@@ -8,7 +8,10 @@ internal sealed class RunTable
     /// <summary>The id of the next run.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>The runs, in the order in which their nodes opened their first run.</summary>
+    /// <summary>
+    /// The last run of each node. The list is in the order in which the nodes first opened a run; a node's later run replaces its
+    /// earlier run at the same index.
+    /// </summary>
     public IReadOnlyList<RunInfo> InOrder => _runs;
 
     public RunInfo? FindNode(uint node) => At(_runs.FindIndex(run => run.Node == node));

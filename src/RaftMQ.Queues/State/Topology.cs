@@ -4,8 +4,9 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// The exchanges of all virtual hosts, and their bindings. A request removes only a bounded number of bindings. A deleted queue
-/// or exchange with more bindings stays without a name. Its bindings are <em>dead</em>, and later entries remove them.
+/// The exchanges of all virtual hosts, and their bindings. A request removes only a bounded number of bindings. If a deleted
+/// queue or exchange has more bindings, the object stays in memory, but cannot be found by name. Its bindings are then
+/// <em>dead</em>: they route nothing, and later entries remove them.
 /// </summary>
 internal sealed class Topology(EngineMemory memory)
 {
@@ -19,10 +20,12 @@ internal sealed class Topology(EngineMemory memory)
         ("amq.match", ExchangeType.Headers),
     ];
 
-    /// <summary>The most bytes that the id of a binding takes in a snapshot.</summary>
+    /// <summary>The maximum size of a binding id in a snapshot, in bytes.</summary>
     private const int NumberBytes = 5;
 
-    /// <summary>The most <see cref="Footprint"/> of bindings that one request removes: about 5,000 ordinary bindings.</summary>
+    /// <summary>
+    /// The maximum total <see cref="Footprint"/> of the bindings that one request removes. This is about 5,000 ordinary bindings.
+    /// </summary>
     private const int RemovalBudgetBytes = 4 * 1024 * 1024;
 
     private readonly SortedDictionary<uint, Exchange> _exchanges = [];
@@ -40,10 +43,10 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>The first deleted exchange that still has dead bindings, or null.</summary>
     public Exchange? FirstDeleted => _deleted.Count == 0 ? null : _deleted.Values.First();
 
-    /// <summary>Sorted by id.</summary>
+    /// <summary>All exchanges, sorted by id.</summary>
     public IReadOnlyCollection<Exchange> Exchanges => _exchanges.Values;
 
-    /// <summary>Sorted by id.</summary>
+    /// <summary>All bindings, sorted by id.</summary>
     public IReadOnlyCollection<Binding> Bindings => _bindings.Values;
 
     /// <summary>Where the search for the next exchange id begins.</summary>
@@ -52,16 +55,19 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>Where the search for the next binding id begins.</summary>
     public uint NextBinding { get; set; } = 1;
 
-    /// <summary>Rises with each change.</summary>
+    /// <summary>A counter that increases with each change. The route cache uses it to detect changes.</summary>
     public ulong Version { get; private set; }
 
     /// <summary>The sum of the hashes of all exchanges and bindings.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>The most bytes that all exchanges and bindings take in a snapshot.</summary>
+    /// <summary>An upper bound for the size of all exchanges and bindings in a snapshot, in bytes.</summary>
     public long EncodedBytes { get; private set; }
 
-    /// <summary>The steps of <see cref="Queues.Work"/> of all changes in this process. Only differences are meaningful.</summary>
+    /// <summary>
+    /// The running total of the <see cref="Queues.Work"/> steps of all changes in this process. The total is not replicated, so
+    /// only the difference between two readings is meaningful.
+    /// </summary>
     public long Work { get; private set; }
 
     /// <summary>Whether the name is reserved for predefined exchanges.</summary>
@@ -232,7 +238,7 @@ internal sealed class Topology(EngineMemory memory)
         long bytes = _removedBytes;
         if (bindings.Any(binding => (bytes += binding.MemoryBytes) > RemovalBudgetBytes))
         {
-            // Cached routes may lead through the dead bindings.
+            // Invalidate the route cache, because cached routes may use the dead bindings.
             Version++;
             return null;
         }
@@ -240,7 +246,10 @@ internal sealed class Topology(EngineMemory memory)
         return [.. bindings.OrderBy(binding => binding.Id)];
     }
 
-    /// <summary>The binding may already be gone: removing an earlier binding can delete an auto-delete exchange.</summary>
+    /// <summary>
+    /// Removes a binding if it still exists. Removing an earlier binding can delete an auto-delete exchange, and this binding
+    /// with it.
+    /// </summary>
     private void RemoveIfThere(Binding binding)
     {
         if (_bindings.ContainsKey(binding.Id))
@@ -251,7 +260,7 @@ internal sealed class Topology(EngineMemory memory)
 
     private static HashSet<Binding> IncomingOf(Binding binding) => binding.Queue?.Bindings ?? binding.Exchange!.Incoming;
 
-    /// <summary>Removes a binding and nothing else.</summary>
+    /// <summary>Removes a binding, without deleting an auto-delete exchange that becomes unused.</summary>
     public void Unlink(Binding binding)
     {
         _removedBytes += binding.MemoryBytes;

@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>The virtual hosts and their total usage. The default virtual host, /, always exists.</summary>
 internal sealed class VirtualHostTable
 {
-    /// <summary>The most virtual hosts, not counting the default virtual host.</summary>
+    /// <summary>The maximum number of virtual hosts, not counting the default virtual host.</summary>
     public const int MaxHosts = 1_000;
 
     private readonly Dictionary<uint, VirtualHostState> _byId = [];
@@ -13,7 +13,7 @@ internal sealed class VirtualHostTable
     private readonly SortedSet<uint> _deleted = [];
     private readonly long[] _used = new long[ResourceRow.All.Count + 1];
 
-    /// <summary>Copied on write, so that other threads can read the old array.</summary>
+    /// <summary>All virtual hosts. The array is copied on write, so that other threads can read the old array.</summary>
     private VirtualHostInfo[] _all = [];
 
     public VirtualHostTable() => Default = Set(new VirtualHostInfo(0, Utf8Text.Of("/")));
@@ -23,7 +23,7 @@ internal sealed class VirtualHostTable
     /// <summary>Where the search for the next virtual host id begins.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>Sorted by id. Includes the virtual hosts that are being deleted.</summary>
+    /// <summary>All virtual hosts, sorted by id. The list includes the virtual hosts that are being deleted.</summary>
     public IReadOnlyList<VirtualHostInfo> All => _all;
 
     /// <summary>The state of each virtual host in <see cref="All"/>.</summary>
@@ -46,8 +46,8 @@ internal sealed class VirtualHostTable
     public VirtualHostState? Find(Utf8Text name) => _byName.GetValueOrDefault(name);
 
     /// <summary>
-    /// Keys and the remains of queues can outlive their virtual host. They still count for the cluster, so they get a placeholder
-    /// that is not in the table.
+    /// Finds a virtual host, or returns a placeholder if the virtual host was removed. Idempotency keys and the messages of
+    /// deleted queues can outlive their virtual host. Through the placeholder, they still count towards the usage of the cluster.
     /// </summary>
     public VirtualHostState FindOrDeleted(uint id) =>
         Find(id) ?? new VirtualHostState(new VirtualHostInfo(id, default) { IsDeleted = true }, _used);
@@ -83,7 +83,9 @@ internal sealed class VirtualHostTable
     }
 }
 
-/// <summary>A virtual host and what it uses. The usage is derived: each collection counts what it adds and removes.</summary>
+/// <summary>
+/// A virtual host and its resource usage. The usage is derived: each collection counts what it adds and removes.
+/// </summary>
 /// <param name="info">The name and the limits.</param>
 /// <param name="usedByCluster">The usage of all virtual hosts, by resource.</param>
 internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluster)
@@ -117,7 +119,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
     }
 
     /// <param name="consumer">A consumer that was added or removed.</param>
-    /// <param name="sign">1 or −1.</param>
+    /// <param name="sign">1 if the consumer was added, −1 if it was removed.</param>
     public void Count(Consumer consumer, int sign)
     {
         Count(Resource.Consumers, sign);

@@ -6,10 +6,12 @@ namespace RaftMQ.Queues.Users;
 /// <summary>All users, permissions and tokens at one moment. The object is immutable, so any thread may read it.</summary>
 public sealed record Accounts
 {
-    /// <summary>The most users, the most permissions, and the most tokens.</summary>
+    /// <summary>The maximum number of users. The same limit applies separately to permissions and to tokens.</summary>
     public const int MaxOfEach = 10_000;
 
-    /// <summary>The memory of a record's objects and of its node in a set.</summary>
+    /// <summary>
+    /// The fixed memory of one user, permission or token, in bytes: its objects, and its node in the sorted set.
+    /// </summary>
     private const int RecordMemoryBytes = 400;
 
     private Accounts()
@@ -69,7 +71,9 @@ public sealed record Accounts
     internal Accounts WithoutPermissions(Func<Permission, bool> isRemoved) =>
         this with { PermissionSet = PermissionSet.Without(isRemoved) };
 
-    /// <summary>The separator is safe, because no user name has a control character.</summary>
+    /// <summary>
+    /// The key of a permission. The line break is a safe separator, because no user name has a control character.
+    /// </summary>
     private static string KeyOf(string user, uint virtualHost) =>
         string.Create(CultureInfo.InvariantCulture, $"{user}\n{virtualHost}");
 }

@@ -1,19 +1,19 @@
 namespace RaftMQ.Queues.Users;
 
 /// <summary>
-/// What a user may do. An operation checks its required permissions against this interface, which the broker implements. Each
-/// check returns the missing permission as text for the client, or null if nothing is missing.
+/// The role and permissions of a user. An operation checks its required permissions against this interface, which the broker
+/// implements. Each check returns the missing permission as text for the client, or null if nothing is missing.
 /// </summary>
 public interface IRights
 {
     /// <summary>
-    /// Whether the write permission for a queue is enough to publish to the queue by its name. True for users of <c>/v1</c>,
-    /// because the permission for the default exchange would open all queues. Users of the management API need the permission for
-    /// the default exchange, as in RabbitMQ.
+    /// Whether the write permission for a queue is enough to publish to the queue by its name. This is true for users of
+    /// <c>/v1</c>. Otherwise they would need the permission for the default exchange, which allows publishing to all queues.
+    /// Users of the management API do need that permission, as in RabbitMQ.
     /// </summary>
     bool MayPublishWithQueuePermission { get; }
 
-    /// <summary>The name of a queue that the operation settles; null if the queue was deleted.</summary>
+    /// <summary>The name of the queue whose messages the operation settles; null if the queue was deleted.</summary>
     QueueName? NameOfSettledQueue(uint id);
 
     /// <summary>Requires this role or a higher role.</summary>
@@ -61,7 +61,10 @@ internal static class RightsExtensions
             : missing;
     }
 
-    /// <summary>With a dead-letter target, the user must also be allowed to read the queue and publish to the target.</summary>
+    /// <summary>
+    /// Checks the permission to declare or change a queue. With a dead-letter target, the user must also be allowed to read the
+    /// queue and publish to the target.
+    /// </summary>
     public static string? MissingToConfigure(this IRights rights, QueueName queue, QueueSettings settings) =>
         rights.MissingOnQueue(Access.Configure, queue) ?? (settings.DeadLetters is not { } target ? null
             : rights.MissingOnQueue(Access.Read, queue)

@@ -8,12 +8,12 @@ namespace RaftMQ.Queues.Users;
 /// </summary>
 /// <param name="User">The name of the user.</param>
 /// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Configure">What the user may create, change and delete.</param>
-/// <param name="Write">Where the user may publish messages.</param>
-/// <param name="Read">Where the user may receive messages from.</param>
+/// <param name="Configure">The pattern for the queues and exchanges that the user may create, change and delete.</param>
+/// <param name="Write">The pattern for the queues and exchanges that the user may publish to.</param>
+/// <param name="Read">The pattern for the queues and exchanges that the user may receive messages from.</param>
 public sealed record Permission(string User, uint VirtualHost, string Configure, string Write, string Read) : IAccountRecord
 {
-    /// <summary>The most bytes of a pattern.</summary>
+    /// <summary>The maximum size of a pattern, in bytes.</summary>
     public const int MaxPatternBytes = 1_000;
 
     void IAccountRecord.Write(PayloadWriter writer)
