@@ -17,7 +17,8 @@ namespace RaftMQ.Replica;
 
 /// <summary>
 /// One replica of the queues: the Raft core, the state machine and the requests of clients. The owner calls <see cref="Step"/>
-/// for each turn, and may read the properties between turns. Production and the simulator add only thread, clocks and ports.
+/// for each turn, and may read the properties between turns. A production node and the simulator add only a thread, clocks and
+/// ports.
 /// </summary>
 public sealed class QueueReplica
 {
@@ -96,7 +97,7 @@ public sealed class QueueReplica
         }
     }
 
-    /// <summary>The most inputs in one turn, at least 1. A long turn delays the messages that follow from its inputs.</summary>
+    /// <summary>The maximum number of inputs in one turn, at least 1. A long turn delays the messages that it causes.</summary>
     public int MaxInputsPerTurn { get; set; } = 1_024;
 
     /// <summary>Is called before each input and each tick.</summary>
@@ -121,20 +122,20 @@ public sealed class QueueReplica
     public LogIndex AppliedIndex => _context.Applied.Index;
 
     /// <summary>
-    /// Whether another member may be stopped without loss of service: this member has applied everything that its leader has
-    /// committed, as far as it has heard, and nothing delays it. A new voter is not caught up during its joint configuration,
-    /// because the old voters still need their own majority (thesis §4.3).
+    /// Whether this member is up to date, so that another member may be stopped without loss of service. This member must have
+    /// applied the last commit index that it heard from its leader, and must not be lagging. A new voter is not caught up during
+    /// its joint configuration, because the old voters still need their own majority (thesis §4.3).
     /// </summary>
     public bool IsCaughtUp => _context.IsCaughtUp
         && (!Core.Membership!.IsJoint || Core.Membership.OldVoters.Contains(_context.Identity.Server));
 
-    /// <summary>Whether there is still a request that the log may decide: an orderly stop waits for these.</summary>
+    /// <summary>Whether requests are in flight or wait for their payloads. An orderly stop waits for these requests.</summary>
     public bool HasRequestsUnderWay => _requests.IsBusy;
 
     /// <summary>
-    /// Until when this node may serve its connections, in monotonic milliseconds. Compare it with the clock itself before each
-    /// delivery, because the process may have been paused. Once the time was reached, all connections must be closed, even if it
-    /// is extended later.
+    /// Until when this node may serve its connections, in monotonic milliseconds. Compare the value with a fresh clock reading
+    /// before each delivery, because the process may have been paused. Once the time is reached, all connections must be closed,
+    /// even if the time is extended later.
     /// </summary>
     public long ServesUntilMs => _cutOff.ServesUntilMs;
 
@@ -144,7 +145,7 @@ public sealed class QueueReplica
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
 
-    /// <summary>How the virtual hosts share the disk of this node.</summary>
+    /// <summary>The rule that divides the disk of this node among the virtual hosts.</summary>
     public DiskShare DiskShare => _capacity.Share;
 
     /// <summary>Whether this server is a voter as far as it knows. Its log may be behind.</summary>
@@ -157,7 +158,7 @@ public sealed class QueueReplica
     public IReadOnlyList<NodeId> WaitingFor => _bootstrap.MissingMembers;
 
     /// <summary>
-    /// Voters that returned with an empty folder, if the others cannot elect a leader. A change replaces the list.
+    /// Voters that returned with an empty folder, if the other voters cannot elect a leader. Never modified in place.
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders => _membership.LostFolders;
 
@@ -170,7 +171,7 @@ public sealed class QueueReplica
     /// <summary>The cluster versions that this program supports.</summary>
     public ClusterVersions Understands => _context.Options.Understands;
 
-    /// <summary>The cluster versions that each linked node supports. A change replaces the dictionary.</summary>
+    /// <summary>The cluster versions that each linked node supports. The dictionary is never modified, only replaced.</summary>
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked => _links.UnderstoodByLinked;
 
     /// <summary>Whether there is work without a new input: entries that wait to be applied.</summary>
@@ -179,7 +180,7 @@ public sealed class QueueReplica
     /// <summary>Why the replica has ended by itself; null while it runs. An ended replica accepts no input.</summary>
     public ReplicaEnd? End => _context.End;
 
-    /// <summary>Whether this leader is stopping and waits for a successor. Not if all other nodes are stopping, too.</summary>
+    /// <summary>Whether this leader is stopping and waits for a successor. False if all other nodes are stopping, too.</summary>
     public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
 
     /// <summary>Whether all nodes are idle, so that this node ticks slowly.</summary>
@@ -188,7 +189,7 @@ public sealed class QueueReplica
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
     internal int TickMs => _idle.TickMs;
 
-    /// <summary>The nodes to which this node keeps a connection, and their addresses. A change replaces the dictionary.</summary>
+    /// <summary>The nodes to which this node keeps a connection, and their addresses. Never modified in place.</summary>
     public IReadOnlyDictionary<NodeId, string> Peers => _links.Targets.Addresses;
 
     /// <summary>How many reads wait until their index is applied. Some of them may have ended already.</summary>
@@ -211,7 +212,7 @@ public sealed class QueueReplica
     {
         if (IsClusterIdle && inputs.Count > 0)
         {
-            // The last tick is too long ago for the deadline or the timestamp of a request.
+            // Update the clock: the last idle tick is too old for the deadline or the timestamp of a request.
             Observe(new ClockInput(monotonicMs, wallMs));
         }
 
@@ -240,7 +241,7 @@ public sealed class QueueReplica
         return End ?? (HasStopped(monotonicMs) ? new ReplicaEnd(ReplicaEndReason.Stopped) : null);
     }
 
-    /// <summary>Ends everything that still waits: the node is about to end.</summary>
+    /// <summary>Ends all requests that still wait. Called when the node is about to end.</summary>
     public void EndAllRequests()
     {
         _context.IsStopping = true;
@@ -249,7 +250,7 @@ public sealed class QueueReplica
         _backups.Stop();
     }
 
-    /// <summary>Handles one input. <see cref="EndTurn"/> does what follows from the input.</summary>
+    /// <summary>Handles one input. <see cref="EndTurn"/> later does the work that the input causes.</summary>
     internal void Handle(ReplicaInput input)
     {
         _idle.OnInput(input);
@@ -355,7 +356,7 @@ public sealed class QueueReplica
         }
     }
 
-    /// <summary>Does what follows from the inputs of this turn: propose, persist, send, apply, reply.</summary>
+    /// <summary>Does the work that the inputs of this turn have caused: propose, persist, send, apply, reply.</summary>
     internal void EndTurn()
     {
         // 1. Propose before Drain, so that the new entries share this turn's write and messages. The memory limit and the timer
@@ -403,7 +404,8 @@ public sealed class QueueReplica
         _relay.WritePieces(awaitsBodies: _contents.IsBusy);
         _snapshots.Update(isWanted: _backups.WantsSnapshot, isTruncating: _persister.IsTruncatingUpTo(AppliedIndex));
 
-        // 6. Serve the reads whose index step 4 has applied. A served receive may need a batch, so HasWork is completed later.
+        // 6. Serve the reads whose index step 4 has applied. This may add a receive request to a batch, so step 7 updates
+        // HasWork.
         _requests.ServeReads();
 
         // 7. Report what has changed. The monitor notices that this node was removed, which the link targets depend on.
@@ -411,7 +413,7 @@ public sealed class QueueReplica
         _version.Report();
         if (_links.Targets.Update())
         {
-            // This node was removed, and will not learn what the cluster decides.
+            // This node was removed, so it will not learn whether its requests are committed.
             _requests.EndAll(RequestOutcome.NoLeader);
         }
     }
@@ -422,10 +424,12 @@ public sealed class QueueReplica
         Handle(input);
     }
 
-    /// <summary>A stop first hands leadership over, then waits for the requests that were sent. Both have a timeout.</summary>
+    /// <summary>
+    /// Whether a stop is complete. A stop transfers leadership, then waits for sent requests; both can time out.
+    /// </summary>
     private bool HasStopped(long nowMs)
     {
-        // Time for two attempts of one election timeout each, but no more than the caller of stop waits.
+        // Allow two attempts of one election timeout each, but no longer than the caller waits for the stop.
         int handOverMs = Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
         return nowMs - _stopStartedMs is { } elapsedMs
             && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsUnderWay || elapsedMs > handOverMs + LastRequestsMs);
@@ -462,8 +466,8 @@ public sealed class QueueReplica
     }
 
     /// <summary>
-    /// The data folder is an older copy (docs/decisions/0004). Drops the messages that wait for the disk, and ends all requests,
-    /// so that clients try another node.
+    /// Called when the data folder turns out to be an older copy (docs/decisions/0004). Drops the messages that wait for the
+    /// disk, and ends all requests, so that clients try another node.
     /// </summary>
     private void OnOlderCopy(OlderCopy evidence)
     {

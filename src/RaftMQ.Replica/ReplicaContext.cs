@@ -6,13 +6,13 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica;
 
-/// <summary>What all parts of a replica share.</summary>
+/// <summary>The data that all parts of a replica share.</summary>
 /// <param name="identity">Cluster, node and incarnation of the data folder.</param>
 /// <param name="machine">The state up to the newest snapshot.</param>
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
 {
-    /// <summary>A disk that takes this long for one write has stalled.</summary>
+    /// <summary>A disk counts as stalled if one write takes this long.</summary>
     private const int StalledDiskMs = 1_000;
 
     public ReplicaOptions Options { get; } = options;
@@ -30,7 +30,10 @@ internal sealed class ReplicaContext(
     /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
-    /// <summary>The steps of <see cref="Work"/> that the leader's last own entry took. Such an entry belongs to no run.</summary>
+    /// <summary>
+    /// The cost, in steps of <see cref="Work"/>, of the last applied entry that belongs to no run, such as a timer entry of the
+    /// leader.
+    /// </summary>
     public long LeaderEntryWork { get; set; }
 
     /// <summary>The time for new log entries.</summary>
@@ -42,7 +45,7 @@ internal sealed class ReplicaContext(
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
     public long NowMs { get; private set; }
 
-    /// <summary>Wall clock, in Unix milliseconds, at the same time.</summary>
+    /// <summary>The wall clock at the same moment, in Unix milliseconds.</summary>
     public long WallMs { get; private set; }
 
     /// <summary>Whether the owner has asked the replica to stop.</summary>
@@ -66,7 +69,7 @@ internal sealed class ReplicaContext(
     public bool IsMember => !IsExcluded && Core.Membership?.Counts(Identity.Server) == true;
 
     /// <summary>
-    /// Whether this node leads and may propose another configuration. The one in force is committed and not joint.
+    /// Whether this node leads and may propose a new configuration. The current one must be committed and not joint.
     /// </summary>
     public bool MayChangeMembers =>
         Core.HasCommittedInOwnTerm && Core.IsMembershipCommitted && Core.Membership is { IsJoint: false };
@@ -91,7 +94,7 @@ internal sealed class ReplicaContext(
         }
     }
 
-    /// <summary>The ticks since the start. There are none while the process is suspended.</summary>
+    /// <summary>The number of ticks since the start. No ticks happen while the process is suspended.</summary>
     public long Ticks { get; private set; }
 
     /// <summary>When the disk got the oldest write that is not durable yet, if any.</summary>
@@ -101,16 +104,16 @@ internal sealed class ReplicaContext(
     public long? VersionRefusedMs { get; set; }
 
     /// <summary>
-    /// Whether committed entries reach this node late, because a leader sends it a snapshot, because its disk stalls, or because
-    /// it refuses their version. Clients are refused at once. Otherwise they would wait for their deadline, and then not know the
-    /// outcome.
+    /// Whether committed entries reach this node late. The reason is that a leader sends it a snapshot, that its disk stalls, or
+    /// that it refuses the version of the entries. A lagging node refuses clients at once. Otherwise they would wait until their
+    /// deadline, and then not know the outcome.
     /// </summary>
     public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
         || NowMs - VersionRefusedMs < LagLimitMs;
 
     /// <summary>
-    /// Whether this voter has applied everything that its leader has committed, as far as it has heard, and nothing delays it. A
-    /// new leader knows what is committed only after an entry of its own term (§8).
+    /// Whether this voter has applied the last commit index that it heard from its leader, and is not lagging. A new leader knows
+    /// the commit index only after it has committed an entry of its own term (§8).
     /// </summary>
     public bool IsCaughtUp => IsMember && !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);
@@ -118,7 +121,10 @@ internal sealed class ReplicaContext(
     /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.Raft.TickMilliseconds;
 
-    /// <summary>In this time a disk completes a write, and a leader repeats a lost entry.</summary>
+    /// <summary>
+    /// The delay after which this node counts as lagging. Normally a disk completes a write, and a leader sends a lost entry
+    /// again, within this time.
+    /// </summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
 
     public void OnTick(TickInput tick)

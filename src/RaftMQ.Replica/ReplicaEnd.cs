@@ -13,5 +13,4 @@ public enum ReplicaEndReason
 }
 
 /// <summary>The end of a replica. The replica accepts no further input.</summary>
-/// <param name="Reason">Why the replica has ended.</param>
 public sealed record ReplicaEnd(ReplicaEndReason Reason);

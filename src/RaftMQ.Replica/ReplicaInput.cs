@@ -7,44 +7,48 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica;
 
-/// <summary>Something that happened. A replica depends only on its inputs, so they can be recorded and replayed.</summary>
+/// <summary>
+/// An event that a replica handles. A replica depends only on its inputs, so they can be recorded and replayed.
+/// </summary>
 public abstract record ReplicaInput;
 
 /// <summary>
-/// Something that a client or an operator of this node wants. If a new replica starts in the same process, it gets the inputs of
-/// this kind that the previous one has not handled.
+/// An input from a client or an operator of this node. If a new replica starts in the same process, it gets the client inputs
+/// that the previous replica has not handled.
 /// </summary>
 public abstract record ClientInput : ReplicaInput;
 
 /// <summary>A client or an operator of this node has a request.</summary>
 public sealed record RequestInput(PendingRequest Request) : ClientInput;
 
-/// <summary>The client of a request has disconnected. The request ends, and what was not proposed yet is not done.</summary>
+/// <summary>The client of a request has disconnected. The request ends. If it was not proposed yet, it is not executed.</summary>
 public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 
 /// <summary>The node is about to stop. The node accepts no new requests, and a leader can transfer leadership.</summary>
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
-/// <summary>The time. The replica has no clock of its own.</summary>
-/// <param name="MonotonicMs">Milliseconds that never fall.</param>
+/// <summary>The current time. The replica has no clock of its own.</summary>
+/// <param name="MonotonicMs">Milliseconds of a clock that never goes backwards.</param>
 /// <param name="WallMs">Unix milliseconds of the wall clock, which may jump.</param>
 public record ClockInput(long MonotonicMs, long WallMs) : ReplicaInput;
 
-/// <summary>The time, and that a tick has passed. Raft counts its timeouts in ticks.</summary>
-/// <param name="MonotonicMs">Milliseconds that never fall.</param>
+/// <summary>A tick, with the current time. Raft counts its timeouts in ticks.</summary>
+/// <param name="MonotonicMs">Milliseconds of a clock that never goes backwards.</param>
 /// <param name="WallMs">Unix milliseconds of the wall clock, which may jump.</param>
 public sealed record TickInput(long MonotonicMs, long WallMs) : ClockInput(MonotonicMs, WallMs);
 
 /// <summary>
-/// Another node has introduced itself. Perhaps its connection is then refused, because it belongs to another cluster.
+/// Another node has introduced itself in a handshake. Its connection may still be refused, if the node belongs to another
+/// cluster.
 /// </summary>
-/// <param name="Peer">Its cluster, node and incarnation.</param>
-/// <param name="Address">Its own address as host:port, if it sent one.</param>
+/// <param name="Peer">The cluster, node id and incarnation of the other node.</param>
+/// <param name="Address">The address of the other node as host:port, if it sent one.</param>
 public sealed record PeerMetInput(ServerIdentity Peer, string? Address = null) : ReplicaInput;
 
-/// <summary>A node without a cluster that is no known member tried to connect and was refused. It may be added soon.</summary>
-/// <param name="Node">Its id.</param>
+/// <summary>
+/// A node that has no cluster and is not a known member tried to connect, and was refused. An operator may add the node soon.
+/// </summary>
 /// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
 
@@ -52,11 +56,12 @@ public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : R
 /// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record LinkUpInput(ServerId Server, ClusterVersions Understands) : ReplicaInput;
 
-/// <summary>The connection to a server was closed, and it refuses new ones.</summary>
+/// <summary>The connection to a server was closed, and the server refuses new connections.</summary>
 public sealed record LinkDownInput(ServerId Server) : ReplicaInput;
 
 /// <summary>
-/// After the link to a server went down, it turned out that its process has ended. A silent server may still be alive.
+/// The process of a server was found to have ended, after its link went down. Silence alone does not cause this input, because a
+/// silent server may still be alive.
 /// </summary>
 public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 
@@ -64,9 +69,9 @@ public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 /// <param name="Cluster">The cluster of the sender when it sent the message; none if it was uninitialised.</param>
 public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput;
 
-/// <summary>All writes up to this one are durable.</summary>
+/// <summary>All writes up to the given id are durable.</summary>
 /// <param name="WriteId">The id of the last durable write.</param>
-/// <param name="PaddingBytes">What the log has left empty (<see cref="LogWriter.PaddingBytes"/>).</param>
+/// <param name="PaddingBytes">The total padding in the log since it was opened (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
 /// <summary>The reply to a <see cref="PeerLoad"/>.</summary>
@@ -87,13 +92,13 @@ public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Con
 /// installed in the meantime.</param>
 public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
 
-/// <summary>The disk may delete the log up to an entry: the oldest snapshot contains it.</summary>
-/// <param name="UpTo">The last of these entries.</param>
+/// <summary>The disk may delete the log up to an entry, because the oldest snapshot contains these entries.</summary>
+/// <param name="UpTo">The last entry that may be deleted.</param>
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;
 
 /// <summary>The reply to a <see cref="SnapshotRead"/>.</summary>
-/// <param name="Data">The bytes.</param>
-/// <param name="IsLast">Whether the snapshot ends with them.</param>
+/// <param name="Data">The bytes of the piece.</param>
+/// <param name="IsLast">Whether this is the last piece of the snapshot.</param>
 public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReplicaInput;
 
 /// <summary>The snapshot of a <see cref="SnapshotRead"/> no longer exists.</summary>
@@ -118,7 +123,9 @@ public sealed record SnapshotInstalledInput(RestoredState State) : ReplicaInput;
 /// <param name="BudgetBytes">The budget of the folder, if it leaves less space than the disk has; otherwise null.</param>
 public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? BudgetBytes = null) : ReplicaInput
 {
-    /// <summary>What the virtual hosts divide (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.</summary>
+    /// <summary>
+    /// The free space that the virtual hosts share (<see cref="WriteAheadLog.UnusedBytes"/>); null if it is not known.
+    /// </summary>
     public long? UnusedBytes { get; init; }
 }
 

@@ -5,10 +5,10 @@ using RaftMQ.Replica.Capacity;
 
 namespace RaftMQ.Replica;
 
-/// <summary>When nodes with empty folders create a cluster (docs/decisions/0016).</summary>
+/// <summary>The condition under which nodes with empty folders create a cluster (docs/decisions/0016).</summary>
 public enum BootstrapPolicy
 {
-    /// <summary>When every configured member is reachable and none has ever belonged to a cluster.</summary>
+    /// <summary>Every configured member is reachable, and no member has ever belonged to a cluster.</summary>
     AllMembers,
 
     /// <summary>
@@ -28,8 +28,8 @@ public sealed record ReplicaOptions
     public required IReadOnlyList<Member> Members { get; init; }
 
     /// <summary>
-    /// A new random number for each start. Election timeouts are derived from it. Requests to other servers are numbered from it
-    /// on, so that a late reply to a previous process matches no request.
+    /// A new random number for each start. Election timeouts are derived from it. The ids of requests to other servers also start
+    /// from it, so that a late reply to a previous process matches no request.
     /// </summary>
     public required ulong Seed { get; init; }
 
@@ -45,56 +45,63 @@ public sealed record ReplicaOptions
     /// <summary>The cluster versions that this program supports. Only tests change them.</summary>
     public ClusterVersions Understands { get; init; } = ClusterVersions.OfThisProgram;
 
-    /// <summary>When nodes with empty folders create a cluster.</summary>
+    /// <summary>The condition under which nodes with empty folders create a cluster.</summary>
     public BootstrapPolicy Bootstrap { get; init; } = BootstrapPolicy.AllMembers;
 
-    /// <summary>Whether requests are passed to the leader; if not they are refused with NotLeader.</summary>
+    /// <summary>Whether a follower forwards requests to the leader. If false, it refuses them with NotLeader.</summary>
     public bool Forward { get; init; } = true;
 
     /// <summary>
-    /// After how long without work a node is idle; null for never. If all nodes are idle, they tick slowly (docs/decisions/0029).
+    /// The time without work after which a node is idle; null for never. If all nodes are idle, they tick slowly
+    /// (docs/decisions/0029).
     /// </summary>
     public int? IdleAfterMilliseconds { get; init; } = 2_000;
 
-    /// <summary>How long a majority waits for the other members before it creates a cluster, if it may.</summary>
+    /// <summary>
+    /// How long a majority waits for the other members before it creates a cluster. Used only with
+    /// <see cref="BootstrapPolicy.Majority"/>.
+    /// </summary>
     public int MajorityWaitMilliseconds { get; init; } = 1_000;
 
     /// <summary>How long a request waits for a leader.</summary>
     public int LeaderWaitMilliseconds { get; init; } = 5_000;
 
-    /// <summary>How long a request waits for its outcome, from its arrival; at least the leader wait.</summary>
+    /// <summary>
+    /// How long a request waits for its outcome, counted from its arrival. If <see cref="LeaderWaitMilliseconds"/> is larger,
+    /// that value is used.
+    /// </summary>
     public int RequestTimeoutMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// How long this node serves its connections after a leader last heard it, as far as a leader has confirmed that
+    /// How long this node continues to serve its connections after its last confirmed contact with a leader
     /// (docs/decisions/0031).
     /// </summary>
     public int CutOffMilliseconds { get; init; } = 7_000;
 
     /// <summary>
-    /// How long this node may be silent before a leader gives the messages of its consumers to others. More than
+    /// How long this node may be silent before a leader gives the messages of its consumers to other consumers. Must be more than
     /// <see cref="CutOffMilliseconds"/>.
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
     /// <summary>
-    /// A turn ends when its applied entries took this many steps of <see cref="Work"/>, so that heartbeats go out during a long
-    /// catch-up. The default is about 10 ms.
+    /// The maximum work for applying entries in one turn, in steps of <see cref="Work"/>. The limit lets heartbeats go out during
+    /// a long catch-up. The default is about 10 ms.
     /// </summary>
     public int MaxWorkPerTurn { get; init; } = 200_000;
 
-    /// <summary>The most bytes of a log entry with several requests. Default 256 KiB.</summary>
+    /// <summary>The maximum size in bytes of a log entry with several requests. Default 256 KiB.</summary>
     public int MaxBatchBytes { get; init; } = BatchWriter.DefaultMaxBytes;
 
-    /// <summary>The most payload bytes in one read from disk while catching up.</summary>
+    /// <summary>The maximum size in bytes of the entry payloads in one read from disk while catching up.</summary>
     public int ApplyLoadBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>The most bytes of bodies in one read from disk. The first body is read whatever its size.</summary>
+    /// <summary>The maximum size in bytes of the message bodies in one read from disk. The first body is always read.</summary>
     public int BodyLoadBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
-    /// How much is applied before the next snapshot is taken, in bytes of log; more if the last snapshot was larger than this,
-    /// less if it was small (docs/decisions/0008).
+    /// The usual number of log bytes that are applied between two snapshots. The interval is longer if the last snapshot was
+    /// larger than this value, and shorter if the last snapshot was small (docs/decisions/0008).
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
@@ -104,10 +111,10 @@ public sealed record ReplicaOptions
     /// </summary>
     public long MemoryBudgetBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The memory of the process. If the state outgrows it, the replica ends with a message.</summary>
+    /// <summary>The memory of the process. If the state grows too large for it, the replica ends with an error message.</summary>
     public Heap Heap { get; init; } = Heap.Unlimited;
 
-    /// <summary>The time between two status reports. A confirmation takes up to two.</summary>
+    /// <summary>The time between two status reports. A leader's confirmation takes up to two of these intervals.</summary>
     internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);
 
     /// <summary>Whether the configuration names a node.</summary>

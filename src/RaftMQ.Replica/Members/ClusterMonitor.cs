@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Members;
 /// <summary>Reports after each turn whether the leader or the members have changed, and whether this node was removed.</summary>
 /// <param name="bootstrap">Tells whether this node joined a cluster that existed already.</param>
 /// <param name="addresses">Compares the configuration file with the members.</param>
-/// <param name="peers">The connected servers, among them former members.</param>
+/// <param name="peers">The connected servers, including former members.</param>
 internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap, AddressCheck addresses, PeerDirectory peers)
 {
     private ServerId? _leader;
@@ -87,7 +87,7 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
             _members = context.Core.Membership!;
             OnMembersChanged(before, _members);
 
-            // A server that this change removes learns of it from the log.
+            // Tell connected servers that were removed earlier. A server that this change removes learns of it from the log.
             foreach (ServerId server in peers.Linked.Where(server => before?.Find(server.Node) is null))
             {
                 context.Core.SendRemovalNotice(server);

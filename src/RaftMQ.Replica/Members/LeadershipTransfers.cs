@@ -3,10 +3,10 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Members;
 
-/// <summary>Transfers leadership when an operator wants it (thesis §3.10).</summary>
+/// <summary>Transfers leadership at the request of an operator (thesis §3.10).</summary>
 internal sealed class LeadershipTransfers(ReplicaContext context)
 {
-    /// <summary>Continues with a transfer as far as possible.</summary>
+    /// <summary>Starts a transfer, or checks its progress.</summary>
     /// <returns>How the transfer ended, or null while it waits.</returns>
     public ChangeOutcome? Continue(PendingChange change, LeadershipTransfer transfer)
     {

@@ -7,14 +7,17 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The leader ends the run of a node that has been silent for long, or whose process has ended. So other consumers get the
-/// messages that the node's consumers held. A process that is still alive has closed its connections by then
-/// (docs/decisions/0031), and opens a new run later.
+/// While this node leads, ends the run of a node that has been silent for a long time, or whose process has ended. Then other
+/// consumers get the messages that the node's consumers held. If the process is still alive, it has closed its connections by
+/// then (docs/decisions/0031), and opens a new run later.
 /// </summary>
-/// <param name="peers">Which processes seem to have ended.</param>
+/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
 {
-    /// <summary>The time in which a node that only looks dead closes its connections.</summary>
+    /// <summary>
+    /// How long the leader waits before it ends the run of a process that seems to have ended. If the process is in fact alive,
+    /// it closes its connections within this time.
+    /// </summary>
     private const int LooksDeadMs = 200;
 
     /// <summary>For each node: its run, and when this leader first saw that run.</summary>
@@ -23,7 +26,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     private LogPosition _proposed;
     private Term _term;
 
-    /// <summary>When each node was heard, and what it says about the others.</summary>
+    /// <summary>When this leader last heard each node, and which processes that node reports as ended.</summary>
     public LeaderContacts Contacts { get; } = new(context);
 
     /// <inheritdoc cref="StatusReport.EndedNode"/>
@@ -54,8 +57,8 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// A new leader waits the whole time, because the leader before it may just have confirmed the node. A removed node is no
-    /// longer heard.
+    /// Whether the node of a run has been silent for its whole timeout. A new leader counts from the beginning, because the
+    /// previous leader may just have confirmed the node. A removed node counts as silent.
     /// </summary>
     private bool IsSilent(RunInfo run)
     {
@@ -68,7 +71,10 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
         return context.NowMs - heardMs >= run.LostAfterMs;
     }
 
-    /// <summary>One link can look like a dead process, so a majority must have seen the end.</summary>
+    /// <summary>
+    /// Whether the process of a node has ended. A single broken link can look like a dead process, so a majority must have seen
+    /// the end.
+    /// </summary>
     private bool HasEnded(NodeId node) =>
         node.Value == _suspect.Node && peers.HasEnded(node) && context.NowMs - _suspect.SinceMs >= LooksDeadMs
         && HasMajoritySeenEnd(node);

@@ -6,14 +6,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Changes the members of the cluster (docs/decisions/0010). For a change that an operator wants, the leader makes the first step
-/// and replies when that is committed. The configuration then contains what is still to be done, so every later leader can
+/// Changes the members of the cluster (docs/decisions/0010). When an operator requests a change, the leader proposes the first
+/// step, and replies when that step is committed. The configuration then records the remaining steps, so any later leader can
 /// continue.
 /// </summary>
 /// <param name="version">Refuses nodes whose program is too old.</param>
 internal sealed class MembershipController(ReplicaContext context, PeerDirectory peers, VersionController version)
 {
-    /// <summary>The largest number of operators' changes that wait at the same time.</summary>
+    /// <summary>The maximum number of requested changes that wait at the same time.</summary>
     private const int MaxPending = 64;
 
     private readonly List<PendingChange> _pending = [];
@@ -22,12 +22,12 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
     private readonly LostFolderMonitor _lostFolders = new(context, peers);
 
     /// <summary>
-    /// Voters that returned with an empty data folder, if the others are too few to elect a leader. Otherwise empty. A change
-    /// replaces the whole list.
+    /// The voters that returned with an empty data folder, if the other voters are too few to elect a leader; otherwise empty.
+    /// The list is never modified, only replaced.
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders => _lostFolders.Nodes;
 
-    /// <summary>An operator wants a change.</summary>
+    /// <summary>Accepts a change that an operator has requested.</summary>
     public void Start(PendingChange change)
     {
         change.DeadlineMs = context.NowMs + context.Options.RequestTimeoutMilliseconds;
@@ -40,7 +40,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         _pending.Add(change);
     }
 
-    /// <summary>The operator no longer waits for the reply.</summary>
+    /// <summary>Ends a change request, because the operator no longer waits for the reply.</summary>
     public void Cancel(PendingChange change)
     {
         if (_pending.Remove(change))
@@ -55,7 +55,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         _lostFolders.OnTick();
     }
 
-    /// <summary>Continues with every change as far as possible.</summary>
+    /// <summary>Advances each pending change as far as possible.</summary>
     public void Update()
     {
         for (int i = 0; i < _pending.Count; i++)

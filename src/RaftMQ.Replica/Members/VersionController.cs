@@ -8,14 +8,14 @@ using RaftMQ.Replica.Snapshots;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// The version of the cluster (docs/decisions/0014). The leader raises it when every member supports a newer one. It never falls.
-/// A program that does not support it drops every message with an entry of that version.
+/// Manages the version of the cluster (docs/decisions/0014). The leader raises the version when every member supports a newer
+/// version. The version never decreases. A program drops every message that has an entry of an unsupported version.
 /// </summary>
 /// <param name="peers">The versions that the members' programs support.</param>
 /// <param name="snapshots">The configurations that are applied.</param>
 internal sealed class VersionController(ReplicaContext context, PeerDirectory peers, SnapshotScheduler snapshots)
 {
-    /// <summary>The largest number of unknown nodes whose versions are remembered.</summary>
+    /// <summary>The maximum number of unknown nodes whose versions are remembered.</summary>
     private const int MaxStrangers = 2 * Membership.MaxMembers;
 
     /// <summary>For how long the versions of an unknown node are remembered.</summary>
@@ -28,11 +28,12 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     private int _reported;
     private long? _refusalReportedMs;
 
-    /// <summary>A node that is no member and has tried to connect.</summary>
+    /// <summary>A node that is not a member and has tried to connect.</summary>
     private readonly record struct Stranger(NodeId Node, ClusterVersions Understands, long UntilMs);
 
     /// <summary>
-    /// The version after the last applied entry. Entries are applied by its rules. It is 0 before the first entry.
+    /// The cluster version after the last applied entry; 0 before the first entry. New entries are applied by the rules of this
+    /// version.
     /// </summary>
     public int Applied =>
         snapshots.Configurations is [.., var configuration] ? ClusterVersions.StatedIn(configuration)!.Value : 0;
@@ -62,8 +63,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// An unknown node has tried to connect. Its versions are remembered only to refuse it earlier. The handshake would refuse it
-    /// anyway.
+    /// Remembers the versions of an unknown node that has tried to connect. They are used only to refuse a request to add the
+    /// node early. Without them, the handshake would refuse the node later.
     /// </summary>
     public void OnStranger(StrangerInput stranger)
     {
@@ -80,8 +81,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Returns why the new node of a change does not support the cluster's version, or null. Null also if the node has not tried
-    /// to connect lately.
+    /// Returns a refusal if the node that a change adds does not support the cluster's version. Returns null if the node supports
+    /// the version, or if it has not tried to connect recently.
     /// </summary>
     public ChangeRefusal? Validate(MembershipChange change)
     {
@@ -99,9 +100,9 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Whether an entry of another node has a version that this program does not support. Then the caller drops the message,
-    /// which is as safe as its loss. The node does not end, because the sender may be wrong, and the entry may never be
-    /// committed.
+    /// Whether an entry from another node has a version that this program does not support. If so, the caller drops the message,
+    /// which is safe because Raft tolerates lost messages. The node keeps running, because the sender may be wrong, and the entry
+    /// may never be committed.
     /// </summary>
     public bool Refuses(NodeId from, in LogEntry entry)
     {
@@ -121,8 +122,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Whether the leader sends an entry with a version that this program does not support. Any other sender of such an entry is
-    /// wrong or no longer leads.
+    /// Whether a message from the leader has an entry with a version that this program does not support. Messages from other
+    /// senders are not checked here, because these senders are faulty or no longer lead.
     /// </summary>
     public bool Refuses(AppendEntries append)
     {
@@ -138,7 +139,7 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         return false;
     }
 
-    /// <summary>Reports the version after a start and when it rises, unless it is the oldest one.</summary>
+    /// <summary>Reports the version after a start and when it rises, unless it is the oldest supported version.</summary>
     public void Report()
     {
         int version = Applied;

@@ -5,14 +5,14 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// Makes servers voters that have caught up with the leader: learners, and nodes that lost their disk and returned as a new
-/// incarnation (docs/decisions/0002).
+/// Promotes servers to voters when they have caught up with the leader. These servers are learners, or nodes that lost their disk
+/// and returned as a new incarnation (docs/decisions/0002).
 /// </summary>
 internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// All servers that have caught up become voters in one joint configuration. The voters that they replace leave in the same
-    /// one, and so do their own previous incarnations.
+    /// Promotes all servers that have caught up, in one joint configuration. The same configuration removes the voters that these
+    /// servers replace, and the previous incarnations of these servers.
     /// </summary>
     public void OnTick()
     {

@@ -5,14 +5,14 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Reports addresses that differ between the log, the configuration file and what nodes say, so that an operator can correct
-/// them. Nodes that have moved still find each other, because a node tries the addresses from all three.
+/// Reports addresses that differ between the log, the configuration file and the handshakes of nodes, so that an operator can
+/// correct them. Nodes that have moved still find each other, because a node tries the addresses from all three sources.
 /// </summary>
 internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// How long a node waits for a leader after its start. The leader connects as soon as it can, and may know of a move that is
-    /// not in this node's log yet.
+    /// How long a node waits for a leader after its start, before it reports that its own address differs from the log. The
+    /// leader connects as soon as it can, and may know of a move that is not in this node's log yet.
     /// </summary>
     private const int LeaderTimeoutMs = 10_000;
 
@@ -31,7 +31,7 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 
     private NodeId Self => context.Identity.Server.Node;
 
-    /// <summary>A node has introduced itself.</summary>
+    /// <summary>Records the address with which a node has introduced itself.</summary>
     public void OnMet(ServerIdentity peer, string? address)
     {
         NodeId node = peer.Server.Node;
@@ -63,8 +63,8 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// Compares the configuration file with the members. Only a node that has caught up knows where they are: the last entry may
-    /// say that one has moved.
+    /// Compares the configuration file with the members. Call it only when this node has caught up, because the last log entry
+    /// may change the address of a member.
     /// </summary>
     public void CheckFile()
     {

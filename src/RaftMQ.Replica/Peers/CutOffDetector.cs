@@ -4,30 +4,37 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Knows until when this node may serve its connections. The time counts from a moment on this node's own clock after which a
-/// leader has heard it. So a late confirmation extends nothing, and the time ends before any leader gives the consumers of this
-/// node away (docs/decisions/0031).
+/// Computes until when this node may serve its client connections. The node sends readings of its own clock to the leader, and
+/// the leader confirms them. The time limit counts from the confirmed reading, not from the arrival of the confirmation. So a
+/// delayed confirmation does not extend the limit, and the limit ends before any leader gives the messages of this node's
+/// consumers to other consumers (docs/decisions/0031).
 /// </summary>
-/// <param name="peers">Which processes seem to have ended.</param>
+/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers)
 {
-    /// <summary>The start counts as confirmed: the run of this process is younger.</summary>
+    /// <summary>
+    /// The latest time on this node's clock that a leader has confirmed. The start of the process counts as confirmed, because
+    /// its run is opened only later.
+    /// </summary>
     private long _confirmedMs = context.NowMs;
     private bool _wasCutOff;
     private bool _isReported;
     private Func<ServerId, bool>? _hasEnded;
 
-    /// <summary>In monotonic milliseconds. The only voter has no limit, because no other node can lead.</summary>
+    /// <summary>
+    /// Until when this node may serve its connections, in monotonic milliseconds. There is no limit if this node is the only
+    /// voter, because no other node can lead.
+    /// </summary>
     public long ServesUntilMs => IsOnlyVoter ? long.MaxValue : _confirmedMs + LimitMs;
 
     public bool IsCutOff => context.NowMs >= ServesUntilMs;
 
-    /// <summary>Whether half of the time is over. The rest may be needed for an election.</summary>
+    /// <summary>Whether half of the time limit has passed without a confirmation. An election may need the other half.</summary>
     public bool IsOverdue => context.NowMs >= ServesUntilMs - (LimitMs / 2);
 
     /// <summary>
-    /// The value for <see cref="StatusReport.Stamp"/>. The random seed keeps a late confirmation for an earlier process from
-    /// matching this one.
+    /// The value for <see cref="StatusReport.Stamp"/>: the monotonic clock plus the random seed. Because of the seed, a late
+    /// confirmation for an earlier process is not valid for this process.
     /// </summary>
     public ulong Stamp => unchecked((ulong)context.NowMs + context.Options.Seed);
 
@@ -36,14 +43,14 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     private bool IsOnlyVoter => context.Core is { Membership.Voters.Count: 1, IsMembershipCommitted: true } && context.IsMember;
 
     /// <summary>
-    /// A firewall or a proxy that closes connections looks like a dead process from both sides. If a majority looks dead from
-    /// here, that majority may end the run of this node at once.
+    /// Whether the other nodes may think that this process has ended. A firewall or a proxy that closes connections looks like a
+    /// dead process from both sides. So if a majority looks dead from here, that majority may end the run of this node at once.
     /// </summary>
     private bool MayLookDead => context.Core.Membership is { } members
         && !(context.Core.Leader is { } leader && peers.IsLinked(leader))
         && Quorum.IsMajority(members, _hasEnded ??= server => peers.HasEnded(server.Node));
 
-    /// <summary>The leader has sent a <see cref="StatusReport.Stamp"/>.</summary>
+    /// <summary>Extends the time limit with a <see cref="StatusReport.Stamp"/> that the leader has confirmed.</summary>
     public void OnConfirmed(ulong stamp)
     {
         ulong ageMs = unchecked(Stamp - stamp);

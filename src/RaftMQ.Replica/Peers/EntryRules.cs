@@ -5,13 +5,13 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// What the queues require of a log entry, in addition to <see cref="MessageRules"/>. An entry that the queues cannot apply would
-/// end the process at every start, so it must never be stored.
+/// The rules that the queues have for a log entry, in addition to <see cref="MessageRules"/>. An entry that the queues cannot
+/// apply would end the process at every start, so it must never be stored.
 /// </summary>
 internal static class EntryRules
 {
     /// <summary>Returns the rule that one of the entries breaks, or null.</summary>
-    /// <param name="entries">Entries that keep the <see cref="MessageRules"/>.</param>
+    /// <param name="entries">Entries that satisfy the <see cref="MessageRules"/>.</param>
     /// <param name="understands">The cluster versions that this program supports.</param>
     public static string? Broken(ReadOnlySpan<LogEntry> entries, ClusterVersions understands)
     {
@@ -31,7 +31,7 @@ internal static class EntryRules
         return null;
     }
 
-    /// <summary>Whether the queues can store a time.</summary>
+    /// <summary>Whether a timestamp is in the range that the queues can store.</summary>
     public static bool IsValid(LogTime time) => time.Milliseconds is >= 0 and <= Queues.Message.MaxTimeMs;
 
     private static bool CanBeApplied(in LogEntry entry, ClusterVersions understands) => entry.Kind switch

@@ -5,18 +5,24 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Finds out whether the whole cluster has nothing to do. Then all nodes tick 20 times more slowly, so heartbeats and election
-/// timeouts are 20 times longer. Only liveness depends on it (docs/decisions/0029).
+/// Detects that the whole cluster has nothing to do. Then all nodes tick 20 times more slowly, so heartbeat intervals and
+/// election timeouts are 20 times longer. Only liveness depends on this detection, not safety (docs/decisions/0029).
 /// </summary>
 /// <param name="cutOff">Whether this node waits for a confirmation of the leader.</param>
 internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff)
 {
     private const int Slowdown = 20;
 
-    /// <summary>Longer ticks cost little, and would make deadlines too late.</summary>
+    /// <summary>
+    /// The maximum configured tick length with which a node becomes idle. Longer ticks cost little anyway, and slowing them down
+    /// would delay deadlines too much.
+    /// </summary>
     private const int LongestTickMs = 10;
 
-    /// <summary>Reports come every second. Without one, its node may have failed.</summary>
+    /// <summary>
+    /// How long a report that a node is idle stays valid. Reports come every second, so a node whose report is missing may have
+    /// failed.
+    /// </summary>
     private const int ReportValidMs = 2_000;
 
     /// <summary>The node stops being idle this long before a message is due.</summary>
@@ -25,7 +31,7 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     private readonly Dictionary<NodeId, long> _reportedIdleMs = [];
     private long _busyMs = context.NowMs;
 
-    /// <summary>Whether this node is idle, and the nodes that report to it say so, too.</summary>
+    /// <summary>Whether this node is idle, and the nodes that send it status reports are idle, too.</summary>
     public bool IsClusterIdle { get; private set; }
 
     /// <summary>The value for <see cref="StatusReport.IsIdle"/>.</summary>
@@ -75,8 +81,9 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     }
 
     /// <summary>
-    /// The leader measures response times in ticks (docs/decisions/0012). Slow ticks would hide a network that needs a longer
-    /// election timeout. So every reply must come before the next tick.
+    /// Whether all followers are idle and reply fast enough for slow ticks. The leader measures response times in ticks
+    /// (docs/decisions/0012). Slow ticks would hide a network that needs a longer election timeout. So every reply must come
+    /// before the next tick.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks

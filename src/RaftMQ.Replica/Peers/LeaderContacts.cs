@@ -3,20 +3,21 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// The leader's side of <see cref="CutOffDetector"/>: when this leader last heard each node, and what it may confirm to the node.
-/// All times are taken at ticks, because the clock is old between two ticks, and very old after a pause of the process.
+/// The leader's side of <see cref="CutOffDetector"/>. Records when this leader last heard each node, and which time it may
+/// confirm to the node. All times are taken at ticks, because the replica's clock is not updated between ticks, and is far behind
+/// after a pause of the process.
 /// </summary>
 internal sealed class LeaderContacts(ReplicaContext context)
 {
     private readonly Dictionary<NodeId, Contact> _contacts = [];
 
-    /// <summary>For each recent tick: the rounds of heartbeats after this round began later.</summary>
+    /// <summary>The current heartbeat round and the time at each recent tick. Every higher round began after that time.</summary>
     private readonly Queue<(ulong Round, long Ms)> _ticks = new();
     private Term _term;
 
     /// <summary>
-    /// The latest time before which no later leader was elected, in monotonic milliseconds. Null unless this node leads and a
-    /// majority has responded it.
+    /// The latest time at which this node is known to have been the newest leader, in monotonic milliseconds. Null unless this
+    /// node leads and a majority has responded to it.
     /// </summary>
     public long? LedMs { get; private set; }
 
@@ -26,14 +27,14 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// <summary>When a node was last heard in this term, in monotonic milliseconds.</summary>
     public long? HeardMs(NodeId node) => _contacts.GetValueOrDefault(node)?.HeardMs;
 
-    /// <summary>Whether a server that replies says that the process of a node has ended.</summary>
+    /// <summary>Whether a witness, which must still be responding, reports that the process of a node has ended.</summary>
     public bool SawEnd(ServerId witness, NodeId node) =>
         _contacts.GetValueOrDefault(witness.Node)?.EndedNode == node.Value
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     /// <summary>
-    /// Returns the <see cref="StatusReport.Stamp"/> for a node. If this node last knew that it leads before it heard the stamp,
-    /// the confirmed time is earlier by the difference.
+    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node. Normally this is the last stamp that the node sent. If
+    /// the stamp arrived after the last time at which this node is known to have led, the stamp is moved back to that time.
     /// </summary>
     public ulong Confirm(NodeId node)
     {
@@ -77,8 +78,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// Before the first commit of this term, the log of another server may still win an election. That log may contain the end of
-    /// a run.
+    /// Updates the last time at which this node is known to have led. There is no such time before the first commit of this term:
+    /// until then a server with another log may still win an election, and that log may contain the end of a run.
     /// </summary>
     private void UpdateLed()
     {
@@ -93,8 +94,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// A report counts only while its node also replies to heartbeats. A node that only sends cannot get its confirmation, and
-    /// must not keep its consumers.
+    /// Updates when a node was last heard. A status report counts only while its node also replies to heartbeats. A node that can
+    /// send but not receive gets no confirmation, so it must not keep its consumers.
     /// </summary>
     private void Update(PeerProgress peer, Contact contact)
     {
@@ -129,16 +130,16 @@ internal sealed class LeaderContacts(ReplicaContext context)
     {
         public long? HeardMs { get; set; }
 
-        /// <summary>A stamp that has arrived and does not count yet; 0 if there is none.</summary>
+        /// <summary>A stamp that has arrived and that no tick has accepted yet; 0 if there is none.</summary>
         public ulong NewStamp { get; set; }
 
-        /// <summary>The last stamp that counts; 0 if there is none.</summary>
+        /// <summary>The last accepted stamp; 0 if there is none.</summary>
         public ulong Stamp { get; set; }
 
-        /// <summary>A time at which <see cref="Stamp"/> had arrived.</summary>
+        /// <summary>The time of the tick that accepted <see cref="Stamp"/>. The stamp arrived before this time.</summary>
         public long StampMs { get; set; }
 
-        /// <summary>The time on this leader's clock that it has confirmed last.</summary>
+        /// <summary>The last time that this leader has confirmed to the node, on the leader's clock.</summary>
         public long? ConfirmedMs { get; set; }
 
         public uint EndedNode { get; set; }

@@ -19,7 +19,8 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// The inputs of the targets. They are compared in every turn, and the targets are computed only after a change.
+    /// The values from which the targets are computed. They are compared in every turn, and the targets are computed again only
+    /// after a change.
     /// </summary>
     private readonly record struct Basis(
         Membership? InForce,
@@ -29,7 +30,7 @@ internal sealed class LinkTargets
         int VisitChanges,
         bool HasLeft);
 
-    /// <summary>The nodes and their addresses. A change replaces the whole dictionary.</summary>
+    /// <summary>The target nodes and their addresses. The dictionary is never modified, only replaced.</summary>
     public IReadOnlyDictionary<NodeId, string> Addresses { get; private set; }
 
     private Dictionary<NodeId, string> ConfiguredPeers =>
@@ -71,8 +72,8 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// A removed leader needs its links to transfer its leadership (thesis §4.2.2). It keeps them until another node leads, but
-    /// not longer than an election timeout.
+    /// Whether this node was removed and should close its links. A removed leader needs its links to transfer its leadership
+    /// (thesis §4.2.2). It keeps them until another node leads, but not longer than an election timeout.
     /// </summary>
     private bool HasLeft()
     {
@@ -81,8 +82,8 @@ internal sealed class LinkTargets
     }
 
     /// <summary>
-    /// All members of the configurations that may be in force, and the previous targets that are still needed: the leader, and
-    /// those that have to hear of their removal.
+    /// Returns the members of all configurations that may be in force, plus the previous targets that are still needed. These
+    /// targets are the leader, and the nodes that must be told of their removal.
     /// </summary>
     private Dictionary<NodeId, string> Members(ServerId? leader)
     {

@@ -9,10 +9,10 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 internal sealed class PeerDirectory(ReplicaContext context)
 {
-    /// <summary>The most records. Anybody can introduce itself, under any id.</summary>
+    /// <summary>The maximum number of records. A limit is needed because anybody can introduce itself, under any id.</summary>
     private const int MaxPeers = 4 * Membership.MaxMembers;
 
-    /// <summary>The most nodes that get a link although they are no known members.</summary>
+    /// <summary>The maximum number of visitors: nodes that get a link although they are not known members.</summary>
     private const int MaxVisits = Membership.MaxMembers;
 
     /// <summary>A visitor without a link is forgotten this long after it last introduced itself.</summary>
@@ -23,7 +23,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
     /// <summary>Counts the changes of <see cref="Visits"/>.</summary>
     public int VisitChanges { get; private set; }
 
-    /// <summary>How the other nodes last introduced themselves.</summary>
+    /// <summary>The identity that each other node sent in its last handshake.</summary>
     public IEnumerable<ServerIdentity> Identities =>
         _peers.Where(peer => peer.Identity is not null).Select(peer => peer.Identity!.Value);
 
@@ -31,13 +31,13 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public IEnumerable<ServerId> Linked => _peers.Where(peer => peer.Link is not null).Select(peer => peer.Link!.Value.Server);
 
     /// <summary>
-    /// The nodes that want a link although they are no known members. The log of this node may be behind, or they have not heard
-    /// yet that they were removed. Members of a cluster visit an uninitialised node to admit it.
+    /// The visitors: nodes that want a link although they are not known members. Either this node's log is behind, or the visitor
+    /// does not know yet that it was removed. Members of a cluster also visit an uninitialised node to admit it.
     /// </summary>
     public IEnumerable<(NodeId Node, string Address)> Visits =>
         _peers.Where(peer => peer.Visit is not null).Select(peer => (peer.Node, peer.Visit!.Value.Address));
 
-    /// <summary>The cluster versions that each node with a link understands. A change replaces the whole dictionary.</summary>
+    /// <summary>The cluster versions that each linked node supports. The dictionary is never modified, only replaced.</summary>
     public IReadOnlyDictionary<NodeId, ClusterVersions> UnderstoodByLinked { get; private set; } =
         new Dictionary<NodeId, ClusterVersions>();
 
@@ -59,8 +59,8 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public bool IsLinked(ServerId server) => LinkWith(server.Node)?.Server == server;
 
     /// <summary>
-    /// Whether this node knows another one as a member. Always false on a removed node, which has links only with members that
-    /// connect to it.
+    /// Whether this node knows the given node as a member. Always false if this node was removed: it then has links only with
+    /// members that connect to it.
     /// </summary>
     public bool IsKnownMember(NodeId node)
     {
@@ -73,11 +73,11 @@ internal sealed class PeerDirectory(ReplicaContext context)
             && context.Core.MembershipsThatMayBeInForce.Any(membership => membership.Find(node) is not null);
     }
 
-    /// <summary>Whether a server is of this cluster, or of one that this uninitialised node may join.</summary>
+    /// <summary>Whether a server belongs to this cluster or, if this node is uninitialised, to any cluster.</summary>
     public bool MayBeOfSameCluster(ServerIdentity peer) =>
         peer.Cluster.IsSet && (!context.Identity.Cluster.IsSet || peer.Cluster == context.Identity.Cluster);
 
-    /// <summary>A node has introduced itself.</summary>
+    /// <summary>Records the identity with which a node has introduced itself.</summary>
     /// <param name="address">The node's address; null if it sent none.</param>
     public void OnMet(ServerIdentity identity, string? address)
     {
@@ -100,7 +100,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
         }
     }
 
-    /// <summary>A server has shown that it belongs to this cluster.</summary>
+    /// <summary>Records that a server belongs to this cluster.</summary>
     public void OnJoined(ServerId server) =>
         FindOrAdd(server.Node).Identity = new ServerIdentity(context.Identity.Cluster, server);
 
@@ -127,7 +127,8 @@ internal sealed class PeerDirectory(ReplicaContext context)
     {
         foreach (PeerRecord peer in _peers)
         {
-            // Members close their links with a removed node once they have told it.
+            // A removed node does not keep visits for their links: members close these links once they have sent the removal
+            // notice.
             bool isKept = peer.Link is not null && !context.IsRemoved;
             if (peer.Visit is { } visit && (IsKnownMember(peer.Node) || (visit.UntilMs <= context.NowMs && !isKept)))
             {
@@ -137,7 +138,7 @@ internal sealed class PeerDirectory(ReplicaContext context)
         }
     }
 
-    /// <summary>Whether a linked node belongs to no cluster yet. Each tick asks, so this allocates nothing.</summary>
+    /// <summary>Whether a linked node belongs to no cluster yet. Called at each tick, so it allocates nothing.</summary>
     public bool HasLinkWithoutCluster()
     {
         foreach (PeerRecord peer in _peers)

@@ -5,37 +5,39 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// A message between two nodes. Sender and receiver name incarnations. The transport adds the sender's cluster.
+/// A message between two nodes. The ids of sender and receiver include their incarnations. The transport adds the sender's
+/// cluster.
 /// </summary>
 public abstract record PeerMessage(ServerId From, ServerId To);
 
-/// <summary>A message between the cores.</summary>
+/// <summary>A message between the Raft cores of two nodes.</summary>
 public sealed record RaftPeerMessage(Message Message) : PeerMessage(Message.From, Message.To);
 
 /// <summary>
-/// An initialised node sends its cluster's first entry to a member that may be uninitialised (docs/decisions/0016).
+/// Carries the first entry of a cluster from an initialised node to a member that may be uninitialised (docs/decisions/0016).
 /// </summary>
 /// <param name="From">Any initialised member.</param>
 /// <param name="Entry">Entry 1 of term 1.</param>
 public sealed record BootstrapMessage(ServerId From, ServerId To, LogEntry Entry) : PeerMessage(From, To);
 
 /// <summary>
-/// A node sends an entry for the log to the leader: a batch of requests, or one that opens its run. There is no reply. The node
-/// sends it again until it has applied it.
+/// Carries an entry for the log from a node to the leader: a batch of requests, or a request that opens the node's run. There is
+/// no reply. The node retransmits the entry until the node has applied it.
 /// </summary>
-/// <param name="To">The leader that it knows.</param>
+/// <param name="To">The leader, as far as the sender knows.</param>
 /// <param name="Entry">The payload of the entry.</param>
 public sealed record BatchMessage(ServerId From, ServerId To, ReadOnlyMemory<byte> Entry) : PeerMessage(From, To);
 
 /// <summary>
-/// The status that the leader and each other server send each other. It is sent about once a second, and after any change other
-/// than of the clock.
+/// The status that the leader sends to each follower, and each follower sends to the leader. It is sent about once a second, and
+/// when anything other than the clock changes.
 /// </summary>
 /// <param name="WallMs">The wall clock of the sender, in Unix milliseconds.</param>
 public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : PeerMessage(From, To)
 {
     /// <summary>
-    /// Of a leader: how publishes are refused at the moment. <see cref="RequestOutcome.Replied"/> if they are not.
+    /// From a leader: the outcome with which publishes are refused now. <see cref="RequestOutcome.Replied"/> if publishes are
+    /// accepted.
     /// </summary>
     public RequestOutcome Refusal { get; init; }
 
@@ -46,24 +48,25 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     public LimitReached Limit { get; init; }
 
     /// <summary>
-    /// Of another server: whether its clients wait for messages. Then the leader tells it at once what is committed.
+    /// From a follower: whether its clients wait for messages. If so, the leader sends it each new commit index at once.
     /// </summary>
     public bool AwaitsMessages { get; init; }
 
     /// <summary>
-    /// Of a leader: whether all nodes are idle, and it ticks slowly. Of another server: whether it is idle itself.
+    /// From a leader: whether all nodes are idle, so that it ticks slowly. From a follower: whether the follower is idle.
     /// </summary>
     public bool IsIdle { get; init; }
 
     /// <summary>
-    /// Of another server: its monotonic clock in milliseconds, plus a random number of its process. Of a leader: a time on that
-    /// clock after which it has both heard the receiver and led the cluster; 0 if it knows none (docs/decisions/0031).
+    /// From a follower: its monotonic clock in milliseconds, plus a random number that is fixed for its process. From a leader:
+    /// the confirmation of a time on the follower's clock. After this time the leader has heard the follower, and has still led
+    /// the cluster. 0 if the leader can confirm no time (docs/decisions/0031).
     /// </summary>
     public ulong Stamp { get; init; }
 
     /// <summary>
-    /// Of a leader: a node whose process seems to have ended. Of another server: the same node, if it seems so there, too.
-    /// Otherwise 0.
+    /// From a leader: a node whose process seems to have ended. From a follower: the same node, if the follower agrees. Otherwise
+    /// 0.
     /// </summary>
     public uint EndedNode { get; init; }
 }

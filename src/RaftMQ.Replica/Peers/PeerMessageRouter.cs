@@ -6,7 +6,7 @@ using RaftMQ.Replica.Members;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>Checks each message of another node, and passes it to the part that needs it.</summary>
+/// <summary>Checks each message from another node, and passes it to the part of the replica that handles it.</summary>
 /// <param name="bootstrap">Gets the first entry of a cluster.</param>
 /// <param name="intake">Gets batches.</param>
 /// <param name="reports">Gets status reports.</param>
@@ -55,7 +55,7 @@ internal sealed class PeerMessageRouter(
         string? wrong = MessageRules.Broken(message, context.Options.Understands);
         if (wrong is null && message is AppendEntries append)
         {
-            // The version comes first, because a later version may have other requests.
+            // Check the version first, because a later version may have requests that this program cannot read.
             if (version.Refuses(append))
             {
                 return;

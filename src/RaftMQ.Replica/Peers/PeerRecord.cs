@@ -3,12 +3,12 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Replica.Peers;
 
-/// <summary>What this node knows of another node.</summary>
+/// <summary>This node's knowledge about another node.</summary>
 internal sealed class PeerRecord(NodeId node)
 {
     public NodeId Node { get; } = node;
 
-    /// <summary>How the node last introduced itself; null if it has not.</summary>
+    /// <summary>The identity that the node sent in its last handshake; null if there was no handshake.</summary>
     public ServerIdentity? Identity { get; set; }
 
     /// <summary>The link with the node; null if there is none.</summary>

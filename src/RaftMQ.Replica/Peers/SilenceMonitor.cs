@@ -4,8 +4,8 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Reports followers that do not reply to their leader although there is a link. A process or machine that hangs, or a network
-/// that loses everything, keeps its connections open for a long time.
+/// Reports followers that do not reply to their leader although there is a link. Connections stay open for a long time when a
+/// process or machine hangs, or when the network drops all packets.
 /// </summary>
 internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers)
 {
@@ -14,14 +14,14 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
 
     private readonly NodeMap<Silence> _reported = new();
 
-    /// <summary>A follower that was reported.</summary>
+    /// <summary>A follower that was reported as silent.</summary>
     /// <param name="Server">The server. A new incarnation of the node is another server.</param>
     /// <param name="SinceMs">When its silence began.</param>
     /// <param name="Ticks">How long the follower had been silent at the report. A lower value later means that it has
     /// replied.</param>
     private readonly record struct Silence(ServerId Server, long SinceMs, int Ticks);
 
-    /// <summary>For how long a follower has not replied; null if it has within an election timeout.</summary>
+    /// <summary>How long a follower has been silent; null if it has replied within the last election timeout.</summary>
     public long? SilentMsOf(PeerProgress peer) =>
         context.Core.IsActive(peer) ? null : (long)peer.SilentTicks * context.Options.Raft.TickMilliseconds;
 
@@ -67,8 +67,9 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     }
 
     /// <summary>
-    /// For how long a follower has not replied while there was a link. A node that was down could not reply, and that does not
-    /// mean that it hangs. Ticks are counted, because this node could not hear a reply while it was suspended itself.
+    /// How long a follower has been silent while there was a link. Time without a link does not count, because a node that was
+    /// down does not hang. The time is measured in ticks, because this node could not hear replies while its own process was
+    /// suspended.
     /// </summary>
     private long? SilentMsOnLinkOf(PeerProgress peer) =>
         peers.LinkWith(peer.Server.Node) is { } link && SilentMsOf(peer) is { } silentMs

@@ -7,27 +7,32 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Exchanges <see cref="StatusReport"/> with the leader. So every node knows whether the leader accepts publishes. The leader
-/// knows the clocks of the others, and where clients wait for messages.
+/// Exchanges <see cref="StatusReport"/> messages between the leader and the followers. So every node knows whether the leader
+/// accepts publishes. The leader learns the clocks of the followers, and on which nodes clients wait for messages.
 /// </summary>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="memory">Gets the memory budgets of the others.</param>
 /// <param name="operations">Whether clients wait for messages.</param>
 /// <param name="idle">Whether this node and the others are idle.</param>
 /// <param name="cutOff">Gets the confirmations of the leader.</param>
-/// <param name="lostRuns">What this node confirms and asks while it leads.</param>
-/// <param name="peers">Which processes seem to have ended.</param>
+/// <param name="lostRuns">Provides the confirmations and the suspected node that this node sends while it leads.</param>
+/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class StatusReports(
     ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, ClientRequests operations, IdleDetector idle,
     CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers)
 {
-    /// <summary>Workers wait again and again. A shorter pause between two waits does not count.</summary>
+    /// <summary>
+    /// How long this node still reports that clients wait for messages, after the last wait has ended. Workers wait again and
+    /// again, so short pauses between their waits are ignored.
+    /// </summary>
     private const int WaitPauseMs = 1_000;
 
-    /// <summary>Older reports say nothing about a clock.</summary>
+    /// <summary>The maximum age of a report whose wall clock reading is still used.</summary>
     private const int FreshMs = 5_000;
 
-    /// <summary>Log time follows smaller differences by running a bit faster or slower.</summary>
+    /// <summary>
+    /// Log time jumps forward if it is behind by more than this value. It corrects a smaller difference by running faster.
+    /// </summary>
     private const int JumpMs = 10_000;
 
     private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _received = [];
@@ -45,9 +50,9 @@ internal sealed class StatusReports(
         uint EndedNode);
 
     /// <summary>
-    /// The leader tells the nodes whose clients wait for messages at once what is committed. The others learn it from the next
-    /// entries or heartbeat. While there are uncommitted entries, no message is needed: the next entries name the commit index,
-    /// or the last entry is soon committed.
+    /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn it from the next
+    /// entries or heartbeat. No extra message is needed while there are uncommitted entries: either the next entries carry the
+    /// commit index, or the last entry is committed soon.
     /// </summary>
     public void AnnounceCommit()
     {
@@ -134,8 +139,8 @@ internal sealed class StatusReports(
     }
 
     /// <summary>
-    /// After a night without power log time is hours late. It jumps to the latest time that the clocks of a majority have
-    /// reached. So one wrong clock changes nothing.
+    /// Moves log time forward if it is far behind, for example after the cluster was off for a night. Log time jumps to the
+    /// latest time that the clocks of a majority have reached. So one wrong clock has no effect.
     /// </summary>
     private void CorrectLogTime()
     {

@@ -8,7 +8,7 @@ namespace RaftMQ.Replica.Peers;
 /// </summary>
 internal sealed class WrongMessages(ReplicaContext context)
 {
-    /// <summary>At most one report in this time: a peer that sends one invalid message may send thousands.</summary>
+    /// <summary>The minimum time between two reports. A peer that sends one invalid message may send thousands.</summary>
     private const int BetweenReportsMs = 60_000;
 
     private long? _reportedMs;
@@ -25,7 +25,9 @@ internal sealed class WrongMessages(ReplicaContext context)
         }
     }
 
-    /// <summary>An entry turns out to be wrong when it is applied. It is committed, so it cannot be dropped.</summary>
+    /// <summary>
+    /// Counts an entry that was found invalid while it was applied. The entry is committed, so it cannot be dropped.
+    /// </summary>
     public void OnApplied(LogIndex entry, string reason)
     {
         if (CountAndMayReport())

@@ -9,15 +9,17 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
-/// Turns what the Raft core wants to store into writes for the disk, and tells the core what is durable and what was deleted.
-/// Messages that depend on the stored data are sent when the data is durable (Figure 2: "updated on stable storage before
-/// responding").
+/// Turns the output of the Raft core into writes for the disk, and tells the core which entries are durable and which were
+/// deleted. Messages that depend on the stored data are sent when the data is durable (Figure 2: "updated on stable storage
+/// before responding").
 /// </summary>
-/// <param name="bootstrap">The first entry of the cluster.</param>
+/// <param name="bootstrap">Tells whether the first entry of the cluster is durable.</param>
 /// <param name="capacity">Whether the disk is full.</param>
 internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstrap, DiskCapacity capacity)
 {
-    /// <summary>The most messages that wait for a stalled disk. More are dropped. Raft asks for each of them again.</summary>
+    /// <summary>
+    /// The maximum number of messages that wait for a stalled disk. Further messages are dropped, and Raft recovers by retrying.
+    /// </summary>
     private const int MaxWaitingMessages = 4_096;
 
     private readonly StalledDiskCheck _stalledDisk = new(context, capacity);
@@ -26,7 +28,9 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     private ulong _lastWrite;
     private LogIndex _releasedUpTo;
 
-    /// <summary>The lowest truncation that is not durable, and the last write with one.</summary>
+    /// <summary>
+    /// The truncations that are not durable yet: their lowest index, and the last write that contains a truncation.
+    /// </summary>
     private (LogIndex From, ulong WriteId)? _truncation;
 
     private PendingWrite? Oldest => _writes.TryPeek(out PendingWrite oldest) ? oldest : null;
@@ -61,8 +65,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     }
 
     /// <summary>
-    /// Sends a message that does not depend on the output. It still waits for the first entry of the cluster. Peers that hear
-    /// from this server would not send it the entry again after a crash.
+    /// Sends a message that does not depend on this turn's write. The message still waits until the first entry of the cluster is
+    /// durable. A peer that had heard from this server would not send the entry again after a crash.
     /// </summary>
     public void Send(Message message)
     {
@@ -76,16 +80,16 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
         }
     }
 
-    /// <summary>Whether the disk has yet to replace an entry up to this index.</summary>
+    /// <summary>Whether a truncation of the log at or before the given index is not durable yet.</summary>
     public bool IsTruncatingUpTo(LogIndex index) => _truncation?.From <= index;
 
     /// <summary>Drops the messages that wait for the disk.</summary>
     public void DropMessages() => _messages.Clear();
 
-    /// <summary>A leader whose disk has stalled hands leadership over.</summary>
+    /// <summary>Transfers leadership if the disk of this leader has stalled.</summary>
     public void OnTick() => _stalledDisk.Update(Oldest);
 
-    /// <summary>All writes up to this one are durable.</summary>
+    /// <summary>Called when all writes up to the given id are durable.</summary>
     public void OnPersisted(ulong write)
     {
         PendingWrite? last = null;
@@ -109,8 +113,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     }
 
     /// <summary>
-    /// A snapshot replaces the log up to this index. The thread that writes snapshots may report this before the thread that
-    /// writes the log has reported the last entries as durable.
+    /// Called when a snapshot has made the log up to the given index unnecessary. The thread that writes snapshots may report
+    /// this before the thread that writes the log has reported these entries as durable.
     /// </summary>
     public void OnReleased(LogIndex upTo)
     {

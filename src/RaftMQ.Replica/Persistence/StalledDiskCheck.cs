@@ -5,15 +5,16 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
-/// Hands leadership over if the disk of this leader stalls. A leader may commit entries that are not on its own disk (thesis
-/// §10.2.1). So it could lead until its memory is full, and could never send old entries from its disk to a follower. It hands
-/// over only to a server that has been ahead of its disk for an election timeout. If all disks are equally slow, another leader
-/// would be no better. A full disk is not stalled: <see cref="DiskCapacity"/> handles it.
+/// Transfers leadership if the disk of this leader stalls. A leader may commit entries that are not on its own disk (thesis
+/// §10.2.1). Without this check it could lead until its memory is full, and could never send old entries from its disk to a
+/// follower. The leader transfers only if another server has been ahead of the leader's disk for an election timeout. If all
+/// disks are equally slow, another leader would be no better. A full disk does not count as stalled: <see cref="DiskCapacity"/>
+/// handles it.
 /// </summary>
 /// <param name="capacity">Whether the disk is full.</param>
 internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capacity)
 {
-    /// <summary>The oldest write that this disk lacks and another server has, and since when.</summary>
+    /// <summary>The oldest write that another server has stored and this disk has not, and when that was first seen.</summary>
     private (ulong WriteId, long SinceMs)? _behind;
 
     /// <summary>Checks the disk. Called at every tick.</summary>
@@ -37,7 +38,9 @@ internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capa
         }
     }
 
-    /// <summary>Whether a server has all entries up to an index, and can be elected without this one.</summary>
+    /// <summary>
+    /// Whether another server has all entries up to an index, and can be elected without the vote of this node.
+    /// </summary>
     private bool IsAnotherAhead(LogIndex last)
     {
         bool isAhead = false;

@@ -2,7 +2,7 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>Why a change of the cluster is not possible. The broker turns it into a sentence.</summary>
+/// <summary>Why a change of the cluster is not possible. The broker turns the refusal into a message for the user.</summary>
 public abstract record ChangeRefusal
 {
     private protected ChangeRefusal()
@@ -21,7 +21,7 @@ public sealed record AddressInUse(NodeId Node, string PeerAddress, string Client
 /// <param name="Requested">The member in the request.</param>
 public sealed record MemberHasOtherAddresses(Member Current, Member Requested) : ChangeRefusal;
 
-/// <summary>The cluster has the largest possible number of members.</summary>
+/// <summary>The cluster has the maximum number of members.</summary>
 /// <param name="Others">How many members would stay.</param>
 public sealed record TooManyMembers(int Others) : ChangeRefusal;
 
@@ -60,8 +60,8 @@ public sealed record NotAMember(NodeId Node) : ChangeRefusal;
 /// <param name="Version">The version of the cluster.</param>
 public sealed record VersionNotSupported(NodeId Node, ClusterVersions Understands, int Version) : ChangeRefusal;
 
-/// <summary>Fewer than a majority of the future voters reply.</summary>
-/// <param name="Voters">The number of future voters.</param>
+/// <summary>Fewer than a majority of the voters in the new configuration are reachable.</summary>
+/// <param name="Voters">The number of voters in the new configuration.</param>
 public sealed record MajorityUnreachable(int Voters) : ChangeRefusal;
 
 /// <summary>The leader is the only voter, so it cannot transfer leadership.</summary>

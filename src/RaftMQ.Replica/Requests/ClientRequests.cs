@@ -11,8 +11,9 @@ using RaftMQ.Replica.Consumers;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// The requests of this node's clients, from arrival to result. An operation that is in no batch yet was certainly not executed.
-/// After that, this node's own log decides. Reads need no log entry, and go to the <see cref="ReadTracker"/>.
+/// Tracks the requests of this node's clients, from arrival to result. An operation that is not in a batch yet was certainly not
+/// executed. Once it is in a batch, it gets its result when this node applies the batch. Reads need no log entry, and go to the
+/// <see cref="ReadTracker"/>.
 /// </summary>
 internal sealed class ClientRequests(
     ReplicaContext context, Deadlines deadlines, ReadTracker reads, BatchSender batches, ContentLoader contents,
@@ -21,13 +22,13 @@ internal sealed class ClientRequests(
     private readonly LongPolls _polls = new(context, deadlines, batches);
     private readonly Subscriptions _subscriptions = new(context);
 
-    /// <summary>Whether the log may still decide a request. An orderly stop waits for it.</summary>
+    /// <summary>Whether requests are in flight or wait for their payloads. An orderly stop waits for these requests.</summary>
     public bool IsBusy => batches.HasSent || contents.IsBusy;
 
     /// <summary>Whether a client of this node waits for a message.</summary>
     public bool AwaitsMessages => _polls.Any || _subscriptions.Any;
 
-    /// <summary>A client of this node has sent an operation.</summary>
+    /// <summary>Starts an operation that a client of this node has sent.</summary>
     public void Start(PendingOperation operation)
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
@@ -47,7 +48,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>The client has disconnected.</summary>
+    /// <summary>Ends a request whose client has disconnected.</summary>
     public void Cancel(PendingRequest request)
     {
         if (!request.HasEnded)
@@ -100,7 +101,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Payloads of messages were read from disk.</summary>
+    /// <summary>Completes the requests whose payloads the disk has read.</summary>
     public void OnLoaded(IReadOnlyList<ReadOnlyMemory<byte>> payloads)
     {
         foreach ((IContentRequest request, ReceivedMessage[] messages) in contents.OnLoaded(payloads))
@@ -120,7 +121,9 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>This node is cut off, so no message will come. The clients try another node.</summary>
+    /// <summary>
+    /// Ends all long polls, because this node is cut off and no message will come. The clients try another node.
+    /// </summary>
     public void EndLongPolls()
     {
         foreach (PendingOperation receive in _polls.All())
@@ -129,7 +132,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>An entry was applied, so its requests have their results.</summary>
+    /// <summary>Passes the results of an applied entry to its requests.</summary>
     public void OnApplied(in LogEntry entry, EngineResults results)
     {
         (LogIndex index, uint run) = (entry.Index, batches.Run);
@@ -164,7 +167,9 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>A snapshot replaced the log. It contains some of the requests, and not their results.</summary>
+    /// <summary>
+    /// Called when a snapshot has replaced the log. It may contain the effects of requests, but not their results.
+    /// </summary>
     public void OnSnapshotInstalled()
     {
         _subscriptions.OnLost();
@@ -181,7 +186,7 @@ internal sealed class ClientRequests(
             }
             else
             {
-                // A retry with the request key gets the remembered result.
+                // A retry with the same request key gets the stored result.
                 operation.MayBeInSnapshot = true;
                 batches.Add(operation);
             }
@@ -190,7 +195,7 @@ internal sealed class ClientRequests(
         _polls.WakeOneOfEachQueue();
     }
 
-    /// <summary>The deadline of a request has passed.</summary>
+    /// <summary>Ends an operation whose deadline has passed, or gives it a new deadline.</summary>
     private void Expire(PendingOperation operation)
     {
         switch (operation.Stage)
@@ -222,7 +227,8 @@ internal sealed class ClientRequests(
                 deadlines.Set(operation, operation.DeadlineMs);
                 break;
             case OperationStage.Sent when operation.Request.Chain is not null && batches.MakesProgress:
-                // A slow cluster slows a publisher down. An unknown outcome would close its connection.
+                // Keep waiting: a slow cluster should only slow the publisher down. An unknown outcome would close its
+                // connection.
                 operation.BeginWait(context, deadlines);
                 break;
             default:
@@ -231,7 +237,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Ends a request that the cluster will not decide, or not in time.</summary>
+    /// <summary>Ends a request that will not be applied, or not in time.</summary>
     private void GiveUp(PendingRequest request, RequestOutcome ifNotDone)
     {
         if (request is PendingOperation operation)
@@ -244,7 +250,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>The read that a receive needs is served: this node has applied all that the receive has to see.</summary>
+    /// <summary>Continues a receive request whose read index is applied, so that the state is recent enough.</summary>
     private void Serve(PendingOperation receive)
     {
         QueueInfo? queue = context.Machine.FindQueue(receive.Request.ReceivesFrom!.Value);
@@ -287,7 +293,7 @@ internal sealed class ClientRequests(
             return (RequestOutcome.DiskFull, capacity.Limit);
         }
 
-        // A repeated request is served from memory.
+        // A repeated request gets its stored result, so it needs no disk space.
         bool isNew = operation.Request.AddsToQueues && !context.Machine.HasRequestKey(operation.Request.Key.Span);
         long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
         bool addsMessages = operation.Request.Kind is OperationKind.Publish or OperationKind.Transaction;
@@ -296,8 +302,9 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Whether a receive needs no log entry as far as this node knows. A queue that expires when it is not used has to learn of
-    /// every receive, and some queues refuse them.
+    /// Whether a receive request needs no log entry, judged by this node's state. A request always needs an entry if its queue
+    /// expires when unused, because the queue must learn of each use. It also needs an entry if its queue may refuse it: an
+    /// exclusive queue, or a queue with a single active consumer.
     /// </summary>
     private bool LooksEmpty(QueueName name) => !context.Machine.CanReceiveFrom(name)
         && context.Machine.FindQueue(name) is null or
@@ -346,7 +353,7 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>A list of publishes was applied, or the next part of it.</summary>
+    /// <summary>Called when a list of publishes, or the next part of the list, was applied.</summary>
     private void OnListApplied(PendingOperation list, EngineResults results, Range places, LogIndex index)
     {
         ReadOnlySpan<RequestResult> replies = results.RequestsAt(places);
@@ -379,7 +386,9 @@ internal sealed class ClientRequests(
         });
     }
 
-    /// <summary>The queue of a receive is empty at the index in its reply.</summary>
+    /// <summary>
+    /// Starts a long poll for a receive request that found its queue empty, or ends the request without messages.
+    /// </summary>
     private void PollOrEnd(PendingOperation receive)
     {
         if (!_polls.TryAdd(receive))
@@ -429,7 +438,8 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Returns the messages that a receive got and that its client does not get. With a request key they stay held for a retry.
+    /// Returns messages to their queue if a receive request got them but its client will not. If the request has a key, the
+    /// messages stay held for a retry.
     /// </summary>
     private void ReturnUnseen(PendingOperation receive)
     {

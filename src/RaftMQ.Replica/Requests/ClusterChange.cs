@@ -3,8 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// A change of the members or of the leader. Its text uses the words of the command line. Repeating a change has no effect,
-/// except for a transfer without a target.
+/// A change of the members or of the leader. <c>ToString</c> describes it in the words of the command line. Changes are
+/// idempotent, except for a transfer without a target.
 /// </summary>
 public abstract record ClusterChange
 {

@@ -3,8 +3,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// The requests that wait, by the time at which each is due. A request that has ended is removed at once, so that it does not
-/// stay in memory until older ones have ended. A binary heap; each request knows its slot in it.
+/// The waiting requests, ordered by deadline. This is a binary heap in which each request knows its slot. So a request that has
+/// ended is removed at once, and does not stay in memory until older requests have ended.
 /// </summary>
 internal sealed class Deadlines
 {
@@ -39,7 +39,9 @@ internal sealed class Deadlines
         }
     }
 
-    /// <summary>Takes the next request that is due; of two that are due at the same time the older one.</summary>
+    /// <summary>
+    /// Removes and returns the next request that is due, or null. With equal deadlines the older request is first.
+    /// </summary>
     public PendingRequest? TakeDue(long nowMs)
     {
         if (_heap.Count == 0 || _heap[0].DueMs > nowMs)

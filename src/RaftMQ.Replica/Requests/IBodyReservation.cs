@@ -1,6 +1,6 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>Memory for the messages that a receive got.</summary>
+/// <summary>Reserves memory for the messages that a receive request got.</summary>
 public interface IBodyReservation
 {
     /// <summary>

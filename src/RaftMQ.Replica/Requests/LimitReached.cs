@@ -1,9 +1,9 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>A limit for which a request can be refused. The numbers are part of the peer protocol.</summary>
+/// <summary>A limit that can cause a request to be refused. The numeric values are part of the peer protocol.</summary>
 public enum NodeLimit : byte
 {
-    /// <summary>No limit, or one that only a newer program knows.</summary>
+    /// <summary>No limit, or a limit that only a newer program knows.</summary>
     None = 0,
 
     /// <summary>The requests in flight on the node that got the request.</summary>
@@ -24,13 +24,13 @@ public enum NodeLimit : byte
     /// <summary>The number of nodes that must have free space: a majority.</summary>
     NodesWithSpace = 10,
 
-    /// <summary>The bytes of large messages that are on their way to clients, on the node that got the request.</summary>
+    /// <summary>The bytes of large messages that are being sent to clients, on the node that got the request.</summary>
     ReceivedBytes = 11,
 
-    /// <summary>The share that a virtual host has of the disk of the node that got the request.</summary>
+    /// <summary>A virtual host's share of the disk, on the node that got the request.</summary>
     DiskShare = 12,
 }
 
-/// <summary>The limit for which a request was refused.</summary>
+/// <summary>The limit that caused a request to be refused.</summary>
 /// <param name="Value">The value of the limit in its own unit; 0 if it has none.</param>
 public readonly record struct LimitReached(NodeLimit Limit, long Value);

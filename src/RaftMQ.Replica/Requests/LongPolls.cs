@@ -5,30 +5,31 @@ using RaftMQ.Replica.Batches;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Receives that wait until their queue has a message. They need no log entry while they wait, and do not depend on a leader.
+/// Holds the receive requests that wait until their queue has a message. They need no log entry while they wait, and do not
+/// depend on a leader.
 /// </summary>
 /// <param name="deadlines">The deadlines of all requests.</param>
 /// <param name="batches">Brings requests into the log.</param>
 internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchSender batches)
 {
     /// <summary>
-    /// Log time may run twice as fast as the clock, and two intervals may pass between two reports. So the time after which a
-    /// queue expires must have more than four intervals.
+    /// How many times the use of a queue is reported within its expiry time. The value must be more than 4: log time may run
+    /// twice as fast as the clock, and two intervals may pass between two reports.
     /// </summary>
     private const int ReportsBeforeExpiry = 5;
 
     private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = [];
     private readonly Dictionary<uint, long> _nextReportMs = [];
 
-    /// <summary>Whether any receive waits.</summary>
+    /// <summary>Whether any receive request waits.</summary>
     public bool Any => _byQueue.Count > 0;
 
-    /// <summary>Returns a copy of the list of waiting receives.</summary>
+    /// <summary>Returns a copy of the list of waiting receive requests.</summary>
     public PendingOperation[] All() => Any ? [.. _byQueue.OrderBy(queue => queue.Key).SelectMany(queue => queue.Value)] : [];
 
-    /// <summary>Adds a receive after those that wait for the same queue.</summary>
-    /// <param name="receive">A receive whose reply says that its queue is empty.</param>
-    /// <returns>False if the receive must not wait: its time is over, or the node is stopping.</returns>
+    /// <summary>Adds a receive request behind the requests that wait for the same queue.</summary>
+    /// <param name="receive">A receive request that found its queue empty.</param>
+    /// <returns>False if the request must not wait: its time is over, or the node is stopping.</returns>
     public bool TryAdd(PendingOperation receive)
     {
         if (receive.PollUntilMs <= context.NowMs || context.IsStopping)
@@ -50,7 +51,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
         return true;
     }
 
-    /// <summary>Removes a receive, if it waits here.</summary>
+    /// <summary>Removes a receive request, if it waits here.</summary>
     public void Remove(PendingOperation receive)
     {
         if (receive.PollPlace is not { List: { } receives } place)
@@ -67,7 +68,7 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
         }
     }
 
-    /// <summary>A queue has messages. Sends the receive that has waited longest to the log.</summary>
+    /// <summary>Sends the longest-waiting receive request of a queue to the leader. Called when the queue has messages.</summary>
     public void Wake(uint queue)
     {
         if (_byQueue.TryGetValue(queue, out LinkedList<PendingOperation>? receives))
@@ -80,7 +81,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// Messages may have come while this node did not see the entries, or while its receives were lost with a run.
+    /// Wakes one receive request of each queue that has messages. This is needed when wake-ups may have been missed: after a
+    /// snapshot was installed, or after the run of this process has ended.
     /// </summary>
     public void WakeOneOfEachQueue()
     {
@@ -92,8 +94,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A receive has reached a deadline and continues to wait. It reports that its queue is in use. One receive reports for all,
-    /// once in each interval.
+    /// Reports in the log that the queue of a waiting receive request is in use, and sets the request's next deadline. Only one
+    /// report is sent for each queue and interval, however many requests wait.
     /// </summary>
     public void KeepQueueInUse(PendingOperation receive)
     {
@@ -109,8 +111,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// A queue that expires learns only from the log that it is in use. So a receive that waits for such a queue has earlier
-    /// deadlines, at which it reports the use.
+    /// Sets the next deadline of a waiting receive request. A queue that expires learns only from the log that it is in use. So a
+    /// request that waits for an expiring queue gets earlier deadlines, at which it reports the use.
     /// </summary>
     private void SetDeadline(PendingOperation receive) =>
         deadlines.Set(

@@ -9,7 +9,7 @@ public abstract record MembershipChange : ClusterChange
     {
     }
 
-    /// <summary>Returns the first configuration on the way to the requested one.</summary>
+    /// <summary>Returns the first configuration to propose for this change.</summary>
     /// <param name="now">The current configuration, committed and not joint.</param>
     /// <returns>The configuration to propose. Null without a reason if nothing has to change; null with a reason if the change is
     /// refused.</returns>
@@ -17,7 +17,7 @@ public abstract record MembershipChange : ClusterChange
 
     private protected static (Membership?, ChangeRefusal?) Refuse(ChangeRefusal reason) => (null, reason);
 
-    /// <summary>Two nodes must not have the same address.</summary>
+    /// <summary>Returns a refusal if another member has one of the addresses; otherwise null.</summary>
     private protected static ChangeRefusal? ValidateUniqueAddresses(
         Membership now, NodeId node, string peerAddress, string clientAddress)
     {
@@ -28,7 +28,7 @@ public abstract record MembershipChange : ClusterChange
         return other is null ? null : new AddressInUse(other.Node, other.PeerAddress, other.ClientAddress);
     }
 
-    /// <summary>A node that is a member already must not be added with other addresses.</summary>
+    /// <summary>Returns a refusal if an existing member is added again with other addresses; otherwise null.</summary>
     private protected static ChangeRefusal? ValidateSameAddresses(Member member, Member newcomer)
     {
         bool isSame = (member.PeerAddress, member.ClientAddress) == (newcomer.PeerAddress, newcomer.ClientAddress);
@@ -83,7 +83,8 @@ public sealed record MemberRemoval(NodeId Node) : MembershipChange
 }
 
 /// <summary>
-/// Replaces a voter by a new node, in one step when the new node has received the log. So there are never fewer voters.
+/// Replaces a voter by a new node. Both change in one step, after the new node has received the log. So the number of voters
+/// never decreases.
 /// </summary>
 /// <param name="Leaves">The voter that is removed.</param>
 /// <param name="Newcomer">The new node and its addresses.</param>

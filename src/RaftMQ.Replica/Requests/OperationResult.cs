@@ -6,38 +6,43 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>The result of a request to the queues.</summary>
-/// <param name="Outcome">How the request ended. Except for <see cref="Limit"/>, the other fields are set only after
-/// <see cref="RequestOutcome.Replied"/>.</param>
+/// <param name="Outcome">
+/// How the request ended. Except for <see cref="Limit"/>, the other properties are set only if the outcome is
+/// <see cref="RequestOutcome.Replied"/>.
+/// </param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Leader)
 {
-    /// <summary>What the queues replied.</summary>
+    /// <summary>The result from the state machine.</summary>
     public RequestResult Reply { get; init; }
 
     /// <summary>
-    /// The log index at which the request was applied. For an empty receive: the index of the state that was read.
+    /// The log index at which the request was applied. For a receive request that found no message: the index of the state that
+    /// was read.
     /// </summary>
     public ulong Index { get; init; }
 
-    /// <summary>The messages that a receive got, in the order of the queue.</summary>
+    /// <summary>The messages that a receive request got, in the order of the queue.</summary>
     public IReadOnlyList<ReceivedMessage> Messages { get; init; } = [];
 
-    /// <summary>One result for each receipt of a settle.</summary>
+    /// <summary>One result for each receipt of a settle request.</summary>
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
 
-    /// <summary>One result for each publish of a transaction, or of a list. Empty for a list of which none was refused.</summary>
+    /// <summary>
+    /// One result for each publish of a transaction or of a list. Empty for a list in which no publish was refused.
+    /// </summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 
     /// <summary>The limit of a node that was reached, if that is why the request was refused.</summary>
     public LimitReached Limit { get; init; }
 
     /// <summary>
-    /// Whether the request was refused because it does not fit into one log entry. The reply then has the most bytes of a request
-    /// as its limit.
+    /// Whether the request was refused because it does not fit into one log entry. The limit in the reply is then the maximum
+    /// size of a request in bytes.
     /// </summary>
     public bool IsLargerThanEntry { get; init; }
 
-    /// <summary>Builds the settle for all messages of a receive that got at least one.</summary>
+    /// <summary>Builds a settle request for all received messages. There must be at least one message.</summary>
     public Settle ToSettle(SettleOutcome outcome)
     {
         Receipt[] receipts = [.. Messages.Select(message => message.Receipt)];

@@ -3,9 +3,11 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>A piece of a backup.</summary>
-/// <param name="Outcome">Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no
-/// cluster yet. Stopping: the node stops. OutcomeUnknown: the backup was given up.</param>
-/// <param name="Data">The bytes.</param>
+/// <param name="Outcome">
+/// Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no cluster yet. Stopping:
+/// the node is stopping. OutcomeUnknown: the backup was aborted.
+/// </param>
+/// <param name="Data">The bytes of the piece.</param>
 /// <param name="IsLast">Whether this is the last piece.</param>
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 
@@ -27,7 +29,7 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
     /// <summary>Whether this is the first piece.</summary>
     internal bool IsFirst { get; } = previous is null;
 
-    /// <summary>What all requests of the same backup share.</summary>
+    /// <summary>The progress of the backup, which all its requests share.</summary>
     internal BackupProgress Progress { get; } = previous?.Progress ?? new BackupProgress();
 
     /// <inheritdoc/>
@@ -41,10 +43,10 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
     }
 }
 
-/// <summary>How far a backup has come.</summary>
+/// <summary>The progress of a backup.</summary>
 internal sealed class BackupProgress
 {
-    /// <summary>Identifies the backup to the disk, in the place of a follower.</summary>
+    /// <summary>A made-up server id. The disk reads the snapshot for this id as it would for a follower.</summary>
     public ServerId Reader { get; set; }
 
     /// <summary>The backup has to contain everything up to this entry.</summary>

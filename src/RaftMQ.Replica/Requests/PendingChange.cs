@@ -6,18 +6,18 @@ namespace RaftMQ.Replica.Requests;
 public enum ChangeOutcome
 {
     /// <summary>
-    /// Another node leads, or the first step of the change is committed, or there was nothing to change. The leader completes the
-    /// rest.
+    /// The leadership was transferred, or the first step of a membership change is committed, or there was nothing to change. The
+    /// leader completes any remaining steps.
     /// </summary>
     Done,
 
     /// <summary>The change is not possible. The reason says why.</summary>
     Refused,
 
-    /// <summary>Another change was in progress, or too many wait. Nothing was done.</summary>
+    /// <summary>Another change was in progress, or too many changes were waiting. Nothing was done.</summary>
     Busy,
 
-    /// <summary>Fewer than a majority of the future voters replied. Nothing was done.</summary>
+    /// <summary>Fewer than a majority of the voters in the new configuration replied. Nothing was done.</summary>
     TooFewVoters,
 
     /// <summary>This node does not lead. Nothing was done.</summary>
@@ -36,7 +36,7 @@ public enum ChangeOutcome
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct ChangeResult(ChangeOutcome Outcome, ChangeRefusal? Reason, NodeId? Leader);
 
-/// <summary>Changes the members of the cluster, or its leader. Only the leader does that.</summary>
+/// <summary>A request to change the members of the cluster, or its leader. Only the leader executes it.</summary>
 public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeResult>
 {
     private ChangeResult? _result;
@@ -50,10 +50,10 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
     /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
-    /// <summary>Why the change was not possible until now.</summary>
+    /// <summary>Why the last attempt to make the change failed; null if there is no reason.</summary>
     internal ChangeRefusal? Reason { get; set; }
 
-    /// <summary>Where the step is in the log, once it is proposed.</summary>
+    /// <summary>The log position of the first step of the change, once that step is proposed.</summary>
     internal LogPosition? Position { get; set; }
 
     /// <summary>Whether a transfer of leadership has begun.</summary>

@@ -6,11 +6,14 @@ using RaftMQ.Replica.Apply;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Reads messages with their payloads, and leaves them where they are. The payloads are read from disk if they have left memory.
+/// A request that reads messages with their payloads, and leaves the messages in their queues. Payloads that are no longer in
+/// memory are read from disk.
 /// </summary>
 /// <param name="find">Finds the messages, on the thread of the replica. It must be fast and change nothing. All payloads together
 /// should have a few MiB at most.</param>
-/// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
+/// <param name="isLocal">
+/// Whether to read this node's state at once, even if it is stale. Otherwise the read is linearizable.
+/// </param>
 public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isLocal)
     : PendingRequest<ReadResult<IReadOnlyList<ReceivedMessage>>>, IContentRequest
 {

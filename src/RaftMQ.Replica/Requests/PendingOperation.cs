@@ -6,41 +6,42 @@ using RaftMQ.Replica.Consumers;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>How far a request to the queues has come.</summary>
+/// <summary>The stage that a request to the queues has reached.</summary>
 internal enum OperationStage : byte
 {
     /// <summary>The request is in no batch, so it was certainly not executed.</summary>
     Waiting,
 
-    /// <summary>The queue of a receive looks empty here, and a linearizable read has to confirm that.</summary>
+    /// <summary>The queue of a receive request looks empty on this node, and a linearizable read must confirm that.</summary>
     Reading,
 
-    /// <summary>A receive waits for a message.</summary>
+    /// <summary>A receive request waits for a message.</summary>
     Polling,
 
     /// <summary>The request is in a batch that was sent to the leader.</summary>
     Sent,
 
-    /// <summary>A receive was applied, and its payloads are being read from disk.</summary>
+    /// <summary>A receive request was applied, and its payloads are being read from disk.</summary>
     Loading,
 
     /// <summary>The request has its result.</summary>
     Done,
 }
 
-/// <summary>A request to the queues: of a client, or of the node itself.</summary>
+/// <summary>A request to the queues, from a client or from the node itself.</summary>
 public sealed class PendingOperation(QueueRequest request) : PendingRequest<OperationResult>, IBatchedRequest, IContentRequest
 {
     private OperationResult _result;
 
-    /// <summary>The encoded request and its traits.</summary>
+    /// <summary>The encoded request and its properties.</summary>
     public QueueRequest Request => request;
 
-    /// <summary>Reserves memory for the messages of a receive; null for no limit.</summary>
+    /// <summary>Reserves memory for the messages of a receive request; null for no limit.</summary>
     public IBodyReservation? BodyReservation { get; init; }
 
     /// <summary>
-    /// The consumer that the request subscribes or cancels. With other requests, the consumer only learns when the run is lost.
+    /// The consumer that the request subscribes or cancels. A request of another kind may name a consumer, too, so that the
+    /// consumer is told when the run is lost.
     /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 
@@ -66,22 +67,22 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>Until when the request waits for its result, in monotonic milliseconds.</summary>
     internal long DeadlineMs { get; set; }
 
-    /// <summary>Until when a receive waits for a message, in monotonic milliseconds.</summary>
+    /// <summary>Until when a receive request waits for a message, in monotonic milliseconds.</summary>
     internal long PollUntilMs { get; set; }
 
-    /// <summary>The id of the queue on which the receive waited last; 0 for none.</summary>
+    /// <summary>The id of the queue on which the receive request last waited; 0 for none.</summary>
     internal uint PolledQueue { get; set; }
 
-    /// <summary>The position among the long polls of <see cref="PolledQueue"/>, while the receive waits.</summary>
+    /// <summary>The position among the long polls of <see cref="PolledQueue"/>, while the receive request waits.</summary>
     internal LinkedListNode<PendingOperation>? PollPlace { get; set; }
 
-    /// <summary>The messages that a receive got, while they are read.</summary>
+    /// <summary>The messages that a receive request got, while their payloads are being read.</summary>
     internal Delivery[] Received { get; set; } = [];
 
     /// <summary>The reply that belongs to <see cref="Received"/>, and its log index.</summary>
     internal (RequestResult Reply, LogIndex Index) Applied { get; set; }
 
-    /// <summary>The results of a list that is applied in several entries; null until the first of them.</summary>
+    /// <summary>The results so far of a list that is applied in several entries; null until the first part is applied.</summary>
     internal List<RequestResult>? PartResults { get; set; }
 
     Delivery[] IContentRequest.Received => Received;
@@ -100,7 +101,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 
     int IBatchedRequest.Messages => request.Messages;
 
-    /// <summary>A request that the run of this process did not bring into the log goes back to waiting.</summary>
+    /// <summary>Sets the stage. A request that was sent but not executed goes back to waiting.</summary>
     bool IBatchedRequest.IsSent
     {
         set => Stage = HasEnded ? Stage : value ? OperationStage.Sent : OperationStage.Waiting;

@@ -3,13 +3,13 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>A read of the queues, whatever it returns.</summary>
+/// <summary>A read of the queues, independent of the type of its result.</summary>
 internal interface IPendingRead
 {
-    /// <summary>Whether the read is served at once, however old the state of this node is.</summary>
+    /// <summary>Whether the read is served at once from this node's state, even if that state is stale.</summary>
     bool IsLocal { get; }
 
-    /// <summary>Reads the state, which contains all that the read has to see.</summary>
+    /// <summary>Executes the read. The caller must ensure that the state is recent enough.</summary>
     void Serve(QueueEngine queues, LogIndex index, NodeId? leader);
 }
 
@@ -17,16 +17,18 @@ internal interface IPendingRead
 /// <param name="Outcome">How the read ended. There is a value only after <see cref="RequestOutcome.Replied"/>.</param>
 /// <param name="Index">The log index of the state that was read.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
-/// <param name="Value">What was read.</param>
+/// <param name="Value">The value that was read.</param>
 public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong Index, NodeId? Leader, TValue? Value = default)
 {
     /// <summary>The limit of a node that was reached, if that is why the read was refused.</summary>
     public LimitReached Limit { get; init; }
 }
 
-/// <summary>Reads something of the queues. The read is linearizable unless it is local.</summary>
-/// <param name="read">Reads the value, on the thread of the replica. It must be fast and change nothing, and the value must not
-/// hold on to the state.</param>
+/// <summary>A request that reads a value from the state of the queues. The read is linearizable unless it is local.</summary>
+/// <param name="read">
+/// Reads the value, on the thread of the replica. The function must be fast and change nothing, and the value must not keep a
+/// reference to the state.
+/// </param>
 public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : PendingRequest<ReadResult<TValue>>, IPendingRead
 {
     private ReadResult<TValue>? _result;

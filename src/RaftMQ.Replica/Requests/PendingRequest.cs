@@ -13,7 +13,7 @@ public abstract class PendingRequest
     {
     }
 
-    /// <summary>What the owner of the replica needs to find the client again. The replica does not use it.</summary>
+    /// <summary>Any object that the owner of the replica needs to find the client again. The replica does not use it.</summary>
     public object? Owner { get; set; }
 
     /// <summary>Whether the request has its result.</summary>
@@ -22,17 +22,18 @@ public abstract class PendingRequest
     /// <summary>The id of the read index that the request waits for, if any (thesis §6.4).</summary>
     internal ReadId? Read { get; set; }
 
-    /// <summary>When <see cref="Deadlines"/> returns the request, in monotonic milliseconds.</summary>
+    /// <summary>The deadline of the request in <see cref="Deadlines"/>, in monotonic milliseconds.</summary>
     internal long DueMs { get; set; }
 
-    /// <summary>How many requests were added to <see cref="Deadlines"/> before this request.</summary>
+    /// <summary>The position in the order in which requests were first added to <see cref="Deadlines"/>, from 1.</summary>
     internal ulong Order { get; set; }
 
     /// <summary>The position in the heap of <see cref="Deadlines"/>; null if the request is not there.</summary>
     internal int? Slot { get; set; }
 
     /// <summary>
-    /// Ends a request that the replica will never get, so nothing was executed. The owner completes the request.
+    /// Ends a request that was not executed, for example because it never reached the replica. The caller must then pass the
+    /// result to the client.
     /// </summary>
     /// <param name="leader">The leader that this node knows, if any.</param>
     /// <param name="limit">The limit that was exceeded, if that is the reason.</param>

@@ -1,8 +1,9 @@
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Publishes of one channel that are in flight together, and must not overtake each other (docs/decisions/0036). Once the node
-/// has refused a publish for lack of space, it refuses the later ones with <see cref="RequestOutcome.Overloaded"/>. Thread-safe.
+/// The publishes of one channel that are in flight together, and must not overtake each other (docs/decisions/0036). Once the
+/// node has refused one publish for lack of space, it refuses the later publishes with <see cref="RequestOutcome.Overloaded"/>.
+/// Thread-safe.
 /// </summary>
 /// <param name="epoch">The <see cref="Queues.Entries.Request.Epoch"/> of all its publishes. The epoch keeps their order in the
 /// log.</param>
@@ -13,9 +14,9 @@ public sealed class PublishChain(uint epoch)
     /// <summary>The epoch that the publishes must carry.</summary>
     public uint Epoch => epoch;
 
-    /// <summary>Whether no further publish of the chain is stored.</summary>
+    /// <summary>Whether a publish of the chain was refused, so that all later publishes are refused, too.</summary>
     public bool IsBroken => _isBroken;
 
-    /// <summary>A publish of the chain was refused, and will be repeated.</summary>
+    /// <summary>Marks the chain as broken. Called when one of its publishes was refused, and will be retried.</summary>
     public void Break() => _isBroken = true;
 }

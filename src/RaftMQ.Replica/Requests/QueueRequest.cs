@@ -5,7 +5,7 @@ using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>An encoded request to the queues, and what a replica needs to know of it.</summary>
+/// <summary>An encoded request to the queues, with the properties that a replica needs to handle it.</summary>
 public readonly record struct QueueRequest
 {
     /// <summary>The request as it goes into a batch.</summary>
@@ -23,9 +23,7 @@ public readonly record struct QueueRequest
             : throw new ArgumentException($"the name of a user has at most {BatchWriter.MaxUserBytes} bytes", nameof(value));
     }
 
-    /// <summary>
-    /// Who sends the request. By default this is the virtual host that the operation names, without a connection.
-    /// </summary>
+    /// <summary>The client that sends the request. The default is the operation's virtual host, without a connection.</summary>
     public RequestClient Client { get; init; }
 
     /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
@@ -34,24 +32,27 @@ public readonly record struct QueueRequest
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }
 
-    /// <summary>The most messages that the request delivers or settles; 1 for other requests.</summary>
+    /// <summary>The maximum number of messages that the request delivers or settles; 1 for other requests.</summary>
     internal int Messages { get; private init; }
 
     /// <summary>The request key; empty for none.</summary>
     public ReadOnlyMemory<byte> Key { get; private init; }
 
     /// <summary>
-    /// The queue of a receive without a key, otherwise null. If this queue has no message, the receive needs no log entry.
+    /// The queue of a receive request that has no request key; otherwise null. If this queue has no message, the request needs no
+    /// log entry.
     /// </summary>
     public QueueName? ReceivesFrom { get; private init; }
 
-    /// <summary>How long a receive waits for a message if there is none, in milliseconds. 0 for not at all.</summary>
+    /// <summary>How long a receive request waits for a message if there is none, in milliseconds. 0 means no waiting.</summary>
     public int WaitMs { get; init; }
 
-    /// <summary>Whether the request needs space for a long time, as a publish does. A full disk refuses these requests.</summary>
+    /// <summary>
+    /// Whether the request occupies disk space for a long time, as a publish does. It is refused on a full disk.
+    /// </summary>
     public bool AddsToQueues { get; init; }
 
-    /// <summary>Publishes that are sent and completed as one. Empties the list.</summary>
+    /// <summary>Creates one request from a list of publishes, which are sent and completed together. Empties the list.</summary>
     /// <param name="publishes">Only <see cref="Publish"/>, at least one.</param>
     public static QueueRequest Of(RequestList publishes)
     {

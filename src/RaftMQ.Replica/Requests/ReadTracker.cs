@@ -6,32 +6,34 @@ using RaftMQ.Replica.Apply;
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>
-/// Linearizable reads without a log entry (thesis §6.4). A leader that has confirmed its leadership names an index. The read is
-/// served as soon as this node has applied that index. Clients read on any node. A receive also needs a read before it may say
-/// that its queue is empty.
+/// Serves linearizable reads without a log entry (thesis §6.4). A leader that has confirmed its leadership returns a read index.
+/// The read is served as soon as this node has applied that index. Clients can read on any node. A receive request also needs a
+/// read before it may report that its queue is empty.
 /// </summary>
 internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, ContentLoader contents)
 {
-    /// <summary>The number of ended reads that may wait for their index before they are removed.</summary>
+    /// <summary>The number of ended reads that may stay in the queue of reads to serve before they are purged.</summary>
     private const int MaxEndedToServe = 16_384;
 
     private readonly Dictionary<ReadId, PendingRequest> _withoutIndex = [];
     private readonly PriorityQueue<PendingRequest, ulong> _toServe = new();
     private List<PendingRequest> _withoutLeader = [];
 
-    /// <summary>Starts at a random number, so that a late reply to a previous process matches no read.</summary>
+    /// <summary>
+    /// The last read id. Ids start at a random number, so that a late reply to a previous process matches no read.
+    /// </summary>
     private ulong _lastId = context.Options.Seed >> 1;
 
     /// <summary>How many requests in <see cref="_toServe"/> have ended already.</summary>
     private int _endedToServe;
 
     /// <summary>
-    /// Reads whose index is not applied yet. The count includes ended reads: at most as many as the others, or
-    /// <see cref="MaxEndedToServe"/>.
+    /// The number of reads whose index is not applied yet. It includes reads that have ended: at most as many as there are live
+    /// reads, or <see cref="MaxEndedToServe"/> if that is more.
     /// </summary>
     public int ToServe => _toServe.Count;
 
-    /// <summary>A client reads the queues, or messages with their payloads.</summary>
+    /// <summary>Starts a client's read of the queues, or of messages with their payloads.</summary>
     public void Start(PendingRequest read)
     {
         if (read is IPendingRead { IsLocal: true })
@@ -56,7 +58,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         }
     }
 
-    /// <summary>Serves the read of a client, whose index is applied.</summary>
+    /// <summary>Serves a client's read. The caller must ensure that its index is applied.</summary>
     public void Serve(PendingRequest read)
     {
         if (read is PendingMessages messages)
@@ -69,7 +71,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         ServeRead(read);
     }
 
-    /// <summary>The deadline of a client's read has passed.</summary>
+    /// <summary>Ends a client's read whose deadline has passed.</summary>
     public void Expire(PendingRequest read)
     {
         bool hasLeaderReplied = HasIndex(read) || read is PendingMessages { Index.Value: > 0 };
@@ -126,7 +128,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         }
     }
 
-    /// <summary>Takes the next read whose index is applied.</summary>
+    /// <summary>Removes and returns the next read whose index is applied.</summary>
     /// <returns>Null if there is none.</returns>
     public PendingRequest? TakeNext()
     {
@@ -145,7 +147,7 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
         return null;
     }
 
-    /// <summary>Asks again for the reads that found no leader.</summary>
+    /// <summary>Requests an index again for the reads that found no leader.</summary>
     public void Retry()
     {
         if (_withoutLeader.Count == 0)
@@ -168,8 +170,9 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
     public bool HasIndex(PendingRequest request) => request.Read is { } read && !_withoutIndex.ContainsKey(read);
 
     /// <summary>
-    /// Forgets the read of a request that ends. A request that has its index stays in the queue until it would be served, or
-    /// until many ended ones have gathered. Otherwise a node that applies nothing, because its disk is full, would keep them all.
+    /// Forgets the read of a request that ends. A request that already has its index stays in the queue until that index is
+    /// applied, or until many ended requests have accumulated and are purged. Without the purge, a node that applies nothing
+    /// because its disk is full would keep all of them.
     /// </summary>
     public void Forget(PendingRequest request)
     {

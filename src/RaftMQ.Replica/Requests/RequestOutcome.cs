@@ -1,6 +1,6 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>How a request ended, and whether it may be repeated. The numbers are part of the peer protocol.</summary>
+/// <summary>How a request ended, and whether it may be retried. The numeric values are part of the peer protocol.</summary>
 public enum RequestOutcome : byte
 {
     /// <summary>The request was applied, or the read was served.</summary>
@@ -27,7 +27,9 @@ public enum RequestOutcome : byte
     /// <summary>Not executed: the node is stopping. The client may ask another node.</summary>
     Stopping = 6,
 
-    /// <summary>Sent to the leader, and not applied here until the deadline. It may still be done.</summary>
+    /// <summary>
+    /// The request was sent to the leader, but this node did not apply it before the deadline. It may still be executed.
+    /// </summary>
     OutcomeUnknown = 7,
 
     /// <summary>Not executed: the client has disconnected.</summary>

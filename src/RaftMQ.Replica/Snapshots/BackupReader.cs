@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Reads a snapshot for a client that makes a backup, piece by piece, as a follower would read it. The snapshot contains all that
-/// was applied when the backup began. One backup at a time.
+/// Reads a snapshot for a client that makes a backup, piece by piece, as for a follower. The snapshot contains all entries that
+/// were applied when the backup began. Only one backup can run at a time.
 /// </summary>
 internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler snapshots)
 {
@@ -17,7 +17,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
 
     private BackupProgress? _backup;
 
-    /// <summary>The piece that the client waits for.</summary>
+    /// <summary>The request for the piece that the client waits for.</summary>
     private PendingBackup? _request;
     private ulong _lastReader;
 
@@ -30,7 +30,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     /// <summary>Whether a piece was read for a backup, not for a follower.</summary>
     public static bool IsForBackup(SnapshotLoad load) => load.For.Node == default;
 
-    /// <summary>A client wants the next piece, or the first one of a new backup.</summary>
+    /// <summary>Starts a client's request for the next piece, or for the first piece of a new backup.</summary>
     public void Start(PendingBackup request)
     {
         RequestOutcome outcome = !request.IsFirst
@@ -64,7 +64,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>The client has disconnected.</summary>
+    /// <summary>Ends the backup of a client that has disconnected.</summary>
     public void Cancel(PendingBackup request)
     {
         if (_backup == request.Progress)
@@ -73,7 +73,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         }
     }
 
-    /// <summary>Begins to read once the snapshot is saved, and gives up a client that has disconnected.</summary>
+    /// <summary>Begins to read once the snapshot is saved, and ends the backup if its client has timed out.</summary>
     public void Update()
     {
         if (_backup is not { } backup)
@@ -105,7 +105,7 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
         End(request, new BackupPiece(RequestOutcome.Replied, loaded.Data, loaded.IsLast));
     }
 
-    /// <summary>The disk no longer has the snapshot.</summary>
+    /// <summary>Ends the backup, because the disk no longer has its snapshot.</summary>
     public void OnSnapshotGone(SnapshotLoad request)
     {
         if (_backup?.Reader == request.For)

@@ -2,22 +2,24 @@ using RaftMQ.Consensus;
 
 namespace RaftMQ.Replica.Snapshots;
 
-/// <summary>The counters at the time of a snapshot, or now, so that the two can be compared.</summary>
+/// <summary>The values of the log's size counters when a snapshot was taken, or now. Two marks can be compared.</summary>
 /// <param name="Last">The last applied entry.</param>
-/// <param name="LiveBytes">The bodies in the log that the state still refers to.</param>
-/// <param name="LoggedBytes">The log that this process has applied.</param>
-/// <param name="PaddingBytes">The empty bytes between writes in the log.</param>
+/// <param name="LiveBytes">The size of the message bodies in the log that the state still refers to.</param>
+/// <param name="LoggedBytes">The total size of the entries that this process has applied.</param>
+/// <param name="PaddingBytes">The total padding between writes in the log.</param>
 internal readonly record struct SnapshotMark(LogPosition Last, long LiveBytes, long LoggedBytes, long PaddingBytes)
 {
-    /// <summary>The bytes that are kept because of this snapshot, and that the state does not need later.</summary>
-    /// <param name="later">The later time.</param>
-    /// <param name="paddingShare">The empty bytes of the log are divided by this.</param>
+    /// <summary>
+    /// The number of bytes that stay on disk because of this snapshot, although the later state does not need them.
+    /// </summary>
+    /// <param name="later">The mark of the later state.</param>
+    /// <param name="paddingShare">The padding of the log is divided by this number, so that it counts less.</param>
     public long HoldsBack(in SnapshotMark later, int paddingShare = 1) =>
         LiveBytes - later.LiveBytes + LogBytesTo(later, paddingShare);
 
-    /// <summary>The log between this snapshot and a later time.</summary>
-    /// <param name="later">The later time.</param>
-    /// <param name="paddingShare">The empty bytes of the log are divided by this.</param>
+    /// <summary>The number of bytes that were added to the log between this snapshot and a later state.</summary>
+    /// <param name="later">The mark of the later state.</param>
+    /// <param name="paddingShare">The padding of the log is divided by this number, so that it counts less.</param>
     public long LogBytesTo(in SnapshotMark later, int paddingShare) =>
         later.LoggedBytes - LoggedBytes + ((later.PaddingBytes - PaddingBytes) / paddingShare);
 }

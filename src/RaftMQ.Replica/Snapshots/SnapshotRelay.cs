@@ -5,8 +5,8 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>
-/// Passes pieces of snapshots between Raft and the disk (§7): to followers that need entries which the log no longer has, and
-/// from the leader if this node needs them.
+/// Passes pieces of snapshots between Raft and the disk (§7). A leader sends a snapshot to a follower that needs entries which
+/// the log no longer has. This class handles both the sending and the receiving side.
 /// </summary>
 internal sealed class SnapshotRelay(ReplicaContext context)
 {
@@ -22,8 +22,8 @@ internal sealed class SnapshotRelay(ReplicaContext context)
     private long? _failureReportedMs;
 
     /// <summary>Tells the disk which snapshots to keep and to read.</summary>
-    /// <param name="output">What Raft wants read and written.</param>
-    /// <param name="isDiskFull">Whether the disk is too full to keep log for followers that catch up.</param>
+    /// <param name="output">The output of Raft, with the pieces to read and to write.</param>
+    /// <param name="isDiskFull">Whether the disk is too full to keep old entries for followers that catch up.</param>
     /// <param name="backup">The snapshot that a backup reads.</param>
     public void Update(RaftOutput output, bool isDiskFull, LogPosition? backup)
     {

@@ -13,48 +13,51 @@ namespace RaftMQ.Replica.Snapshots;
 /// disk can reuse the log before it. Each replica decides for itself.
 /// </summary>
 /// <param name="capacity">The free space on the disk.</param>
-/// <param name="contents">The messages that still have to be read. A new snapshot may not refer to them, and the disk deletes
-/// what no snapshot refers to.</param>
+/// <param name="contents">
+/// The payloads that still have to be read. They can delay a snapshot: a new snapshot might not refer to them, and the disk
+/// deletes data that no snapshot refers to.
+/// </param>
 internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity capacity, ContentLoader contents)
 {
     /// <summary>
-    /// A small state is saved when the log after the last snapshot is this many times as large, but not before a quarter of
-    /// <see cref="ReplicaOptions.SnapshotLogBytes"/>.
+    /// A small state is saved when the log since the last snapshot is this many times as large as the state. But the log must be
+    /// at least a quarter of <see cref="ReplicaOptions.SnapshotLogBytes"/>.
     /// </summary>
     private const int SmallStateShare = 4;
 
     /// <summary>
-    /// Each snapshot lists all waiting messages again. One of its bytes takes about as much processor time as this many bytes of
-    /// large messages. So a large backlog is saved less often.
+    /// The cost of a snapshot byte relative to a log byte. Each snapshot lists all waiting messages again. Writing one byte of a
+    /// snapshot takes about as much processor time as this many bytes of large messages. So a large backlog is saved less often.
     /// </summary>
     private const int BacklogShare = 64;
 
     /// <summary>
-    /// The most log between two snapshots of a large backlog, as a multiple of <see cref="ReplicaOptions.SnapshotLogBytes"/>. It
-    /// limits the time of a start.
+    /// The maximum size of the log between two snapshots of a large backlog, as a multiple of
+    /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. This limits the startup time.
     /// </summary>
     private const int MaxBacklogFactor = 4;
 
     /// <summary>
-    /// Each write begins on a new page of the log, so small writes leave most of the log empty. Empty bytes take disk space, but
-    /// hardly any time at a start. So they count for a quarter when a snapshot is due.
+    /// The divisor for padding when deciding whether a snapshot is due. Each write begins on a new page of the log, so small
+    /// writes leave most of the log empty. This padding takes disk space but hardly any startup time, so only a quarter of it
+    /// counts.
     /// </summary>
     private const int PaddingShare = 4;
 
     /// <summary>
-    /// How much log is kept for a slow follower, as a multiple of what lies between two snapshots. A follower that is always
-    /// slower than the load would otherwise need more and more of it.
+    /// The maximum size of the log that is kept for a slow follower, as a multiple of the log between two snapshots. Without a
+    /// limit, a follower that is always slower than the load would need more and more log.
     /// </summary>
     private const int SlowFollowerShare = 4;
 
-    /// <summary>How fast snapshots may follow each other while the disk is nearly full, in bytes per millisecond.</summary>
+    /// <summary>The rate limit for writing snapshots while the disk is nearly full, in bytes per millisecond.</summary>
     private const int FreeingBytesPerMs = 8 * 1024;
 
     private const int ShortestFreeingPauseMs = 1_000;
 
     /// <summary>
-    /// The queues are nearly empty below this share of the log between two snapshots. That is 4 MiB by default, about what
-    /// remains of the disk reserve.
+    /// The queues count as nearly empty below the usual size of the log between two snapshots divided by this number. That is 4
+    /// MiB by default, about as much as remains of the disk reserve.
     /// </summary>
     private const int NearlyEmptyShare = 16;
 
@@ -66,15 +69,15 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private bool _savingFreesSpace;
     private SnapshotMark _newest;
 
-    /// <summary>The snapshot before the newest; the same as the newest if that is the only one.</summary>
+    /// <summary>The snapshot before the newest; equal to the newest if there is only one snapshot.</summary>
     private SnapshotMark _older;
 
     /// <summary>The last entry in the newest snapshot.</summary>
     public LogPosition Newest => _newest.Last;
 
     /// <summary>
-    /// The entries that a snapshot carries because the log no longer has them: the first of the cluster, and the last applied one
-    /// that changed the members. Empty before the first.
+    /// The configuration entries that a snapshot must include, because the log may no longer have them: the first entry of the
+    /// cluster, and the last applied membership change. Empty until the first entry is applied.
     /// </summary>
     public IReadOnlyList<LogEntry> Configurations { get; private set; } = [];
 
@@ -82,8 +85,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public long PaddingBytes { get; set; }
 
     /// <summary>
-    /// Whether a snapshot must free disk space before publishes have to be refused. It can wait while there is twice as much free
-    /// space as it would add.
+    /// Whether a snapshot is needed now to free disk space, so that publishes need not be refused. The snapshot can wait while
+    /// the free space is at least twice the space that the snapshot would free.
     /// </summary>
     public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
 
@@ -103,14 +106,14 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>Roughly the bytes of the log that the queues refer to.</summary>
     private long LiveBytes => context.Machine.MessageBytes;
 
-    /// <summary>Roughly what a snapshot would free.</summary>
+    /// <summary>Roughly the number of bytes that a new snapshot would free.</summary>
     private long ReclaimableBytes => _newest.HoldsBack(Now);
 
     private long FreeingPauseMs => Math.Max(ShortestFreeingPauseMs, _lastSnapshotBytes / FreeingBytesPerMs);
 
     /// <summary>
-    /// The amount of applied log that makes a snapshot due. A start has to apply it again, and only a snapshot saves that time. A
-    /// small state is cheap to save, so it is saved sooner (docs/decisions/0008).
+    /// The number of applied log bytes after which a snapshot is due. A restart must apply these bytes again, and only a snapshot
+    /// saves that time. A small state is cheap to save, so it is saved sooner (docs/decisions/0008).
     /// </summary>
     private long DueBytes
     {
@@ -131,7 +134,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     private long MaxHeldBackBytes => Math.Max(DueBytes, LiveBytes);
 
-    /// <summary>Continues from a snapshot, at a start or after one from the leader was installed.</summary>
+    /// <summary>Continues from a snapshot: at a start, or after a snapshot from the leader was installed.</summary>
     public void Restore(RestoredState restored)
     {
         SnapshotMetadata metadata = restored.Metadata;
@@ -155,9 +158,11 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>Takes a snapshot if one is due.</summary>
     /// <param name="isWanted">Whether a backup waits for a new snapshot.</param>
-    /// <param name="isTruncating">Whether the disk has yet to replace an applied entry. The disk may have the right entry now,
-    /// lose it with the next write, and get it back with a later write (Figure 8). After a crash in between, a snapshot with that
-    /// entry would not match the log.</param>
+    /// <param name="isTruncating">
+    /// Whether a truncation at or before an applied entry is not durable yet. The disk may have the right entry now, lose it with
+    /// the next write, and get it back with a later write (Figure 8). After a crash in between, a snapshot with that entry would
+    /// not match the log.
+    /// </param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
         if (_saving is not null || context.Core.IsInstallingSnapshot || (!isWanted && KeepsLogForFollower()))
@@ -169,20 +174,21 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
-        // Once the new snapshot is saved, the disk deletes what only the snapshot before the newest refers to.
+        // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
         {
             TakeSnapshot();
         }
         else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
-            // After many messages were consumed at once, perhaps nothing follows that would bring the next snapshot. Half of this
-            // lies between two snapshots in any case.
+            // Many messages were consumed at once, and there may be no further entries that make the next snapshot due. The
+            // threshold is doubled, because the single amount is normal between two snapshots.
             DropOlderSnapshot();
         }
         else if (MayFreeFollower || (isTruncating && capacity.IsFull))
         {
-            // The follower gets a snapshot only when the log that it lacks is gone. And a truncation may itself wait for space.
+            // A follower gets a snapshot only when the entries that it lacks are deleted. And a truncation may be waiting for
+            // disk space.
             DropOlderSnapshot();
         }
     }
@@ -210,14 +216,14 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         context.Core.OnSnapshotSaved(mark.Last);
     }
 
-    /// <summary>Whether the next snapshot waits, because it would release log that a slow follower needs.</summary>
+    /// <summary>Whether the next snapshot must wait, because it would release entries that a slow follower needs.</summary>
     private bool KeepsLogForFollower() =>
         context.Core.FollowerNeedsOlderLog && !MustFreeSpace
         && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes);
 
     private void TakeSnapshot()
     {
-        // No older snapshot is kept beside one that frees space, so everything that it does not refer to can be deleted.
+        // A snapshot that frees space replaces all older snapshots, so all data that it does not refer to can be deleted.
         bool freesSpace = MustFreeSpace && !contents.IsWaitingUpTo(context.Applied.Index);
         EngineSnapshot state = context.Machine.Capture();
         _saving = (Now, state);
