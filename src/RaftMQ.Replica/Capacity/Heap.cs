@@ -28,7 +28,10 @@ public readonly record struct Heap(long Bytes)
     /// </summary>
     public long MaxStateBytes => Math.Max((Bytes / 4 * 3) - FixedBytes, SmallestBudgetBytes / 4 * 5);
 
-    /// <summary>The largest budget. Four kinds of small things may each exceed the limit of the state by a sixteenth.</summary>
+    /// <summary>
+    /// The maximum memory budget: four fifths of the maximum state size. The state can exceed its budget by a quarter, because
+    /// four kinds of small items, such as consumers, may each use an extra sixteenth of the budget.
+    /// </summary>
     public long MaxBudgetBytes => MaxStateBytes / 5 * 4;
 
     /// <summary>Throws if a state is too large for this heap.</summary>
