@@ -9,7 +9,10 @@ public static class BindingArguments
     /// <summary>The error text for a binding with an invalid <c>x-match</c>.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";
 
-    /// <summary>Sorts the arguments by name. The engine compares bytes, and clients write a table in any order.</summary>
+    /// <summary>
+    /// Sorts the arguments by name, so that equal bindings have equal bytes. The engine compares the bytes, but clients may write
+    /// the fields of a table in any order.
+    /// </summary>
     /// <exception cref="ProblemException">The arguments are too long.</exception>
     public static Binding Normalize(Binding bind)
     {
@@ -19,11 +22,14 @@ public static class BindingArguments
         return bind with { Arguments = FieldTable.Join(fields.Order(byName)) };
     }
 
-    /// <summary>Whether a binding has an <c>x-match</c> that a headers exchange refuses. This check needs no read.</summary>
+    /// <summary>Whether a binding has an <c>x-match</c> that a headers exchange refuses. Does not read the state.</summary>
     internal static bool HasInvalidMatch(in Binding bind) => QueueArguments.Find(bind.Arguments, "x-match") is { } match
         && match.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x");
 
-    /// <summary>Whether the source is a headers exchange, and the target exists. A missing end is reported first.</summary>
+    /// <summary>
+    /// Whether a binding with an invalid <c>x-match</c> is refused for that reason: its source is a headers exchange, and its
+    /// target exists. If the source or the target is missing, the client gets that error instead.
+    /// </summary>
     internal static bool IsRefused(QueueEngine state, in Binding bind) =>
         state.FindExchange(bind.VirtualHost, bind.Exchange)?.Settings.Type == ExchangeType.Headers
         && (bind.ToExchange

@@ -14,7 +14,9 @@ public sealed class ClientCounts
     /// <summary>This node's limit for each counted resource. The virtual hosts share each limit.</summary>
     public ConcurrentDictionary<Resource, long> Limits { get; } = [];
 
-    /// <summary>Asks all other nodes, and sums their counts. A node that does not respond in time counts as empty.</summary>
+    /// <summary>
+    /// Asks all other nodes for their counts, and returns the sum. A node that does not respond in time adds 0.
+    /// </summary>
     public Func<ClientKey, Task<ClientUse>> AskOtherNodes { get; set; } = _ => Task.FromResult(default(ClientUse));
 
     /// <summary>Adds an amount to the counts of a key. A negative amount frees the resource.</summary>
@@ -32,7 +34,7 @@ public sealed class ClientCounts
     /// <summary>The counts on this node.</summary>
     public ClientUse OnThisNode(ClientKey key) => Add(key, 0);
 
-    /// <summary>The counts on all nodes that respond.</summary>
+    /// <summary>The sum of the counts on this node and on all other nodes that respond.</summary>
     public async Task<ClientUse> InClusterAsync(ClientKey key) => OnThisNode(key).Plus(await AskOtherNodes(key));
 
     /// <summary>How much of a resource each virtual host uses on this node. Virtual hosts that use none are left out.</summary>
@@ -72,6 +74,6 @@ public readonly record struct ClientUse(long OfUser, long OfVirtualHost, long Of
     public ClientUse Plus(ClientUse other) =>
         new(OfUser + other.OfUser, OfVirtualHost + other.OfVirtualHost, OfAll + other.OfAll);
 
-    /// <summary>Whether the virtual host is within its share of a limit that all clients share.</summary>
+    /// <summary>Whether the virtual host uses no more than its share of a limit that applies to all clients together.</summary>
     public bool IsWithinShareOf(long limit) => OfVirtualHost <= SharedLimit.ShareOf(limit, OfAll - OfVirtualHost);
 }

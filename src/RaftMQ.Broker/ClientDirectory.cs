@@ -20,7 +20,7 @@ public sealed class ClientDirectory
     /// <summary>The number of clients.</summary>
     public int Count => _clients.Count;
 
-    /// <summary>Lists a client that has connected.</summary>
+    /// <summary>Adds a client that has connected.</summary>
     public void Add(IListedClient client) => _clients[client.Name] = client;
 
     /// <summary>Removes a client that has disconnected.</summary>
@@ -30,7 +30,7 @@ public sealed class ClientDirectory
     internal IListedClient? Find(string name) => _clients.GetValueOrDefault(name);
 }
 
-/// <summary>A client that keeps a connection.</summary>
+/// <summary>A client that stays connected, as the list of connections shows it.</summary>
 public interface IListedClient
 {
     /// <summary>The remote and the local address, for example <c>127.0.0.1:51738 -> 127.0.0.1:5672</c>.</summary>
@@ -66,7 +66,7 @@ public interface IListedClient
     /// <summary>The heartbeat interval in seconds; 0 for no heartbeats.</summary>
     int HeartbeatSeconds { get; }
 
-    /// <summary>The largest frame in bytes.</summary>
+    /// <summary>The maximum size of a frame, in bytes.</summary>
     int MaxFrameBytes { get; }
 
     /// <summary>The numbers of the open channels.</summary>

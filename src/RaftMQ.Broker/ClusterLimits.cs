@@ -17,7 +17,9 @@ public static class ClusterLimits
     /// <summary>The name of a limit, for example <c>maxQueues</c>.</summary>
     public static string NameOf(EngineLimit limit) => JsonNamingPolicy.CamelCase.ConvertName(limit.ToString());
 
-    /// <summary>The setting that limits a resource in the cluster, for example <c>limits.maxQueues</c>; null for none.</summary>
+    /// <summary>
+    /// The name of the setting that limits a resource in the cluster, for example <c>limits.maxQueues</c>; null if there is none.
+    /// </summary>
     public static string? SettingOf(ResourceRow row) =>
         row.Resource == Resource.MemoryBytes ? "budgets.memoryBytes"
             : All.Contains(row.ClusterLimit) ? $"limits.{NameOf(row.ClusterLimit)}" : null;

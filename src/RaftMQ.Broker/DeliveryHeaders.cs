@@ -10,10 +10,13 @@ namespace RaftMQ.Broker;
 /// </summary>
 public static class DeliveryHeaders
 {
-    /// <summary>The most bytes of CC and BCC that the entries of x-death repeat. The properties must fit into a frame.</summary>
+    /// <summary>
+    /// The maximum total size of the CC and BCC keys in all entries of x-death, in bytes. Each entry repeats these keys, and the
+    /// properties of a message must fit into one frame.
+    /// </summary>
     private const int MaxRepeatedKeyBytes = 32 * 1024;
 
-    /// <summary>Whether <see cref="Of"/> may differ from the published headers. This check decodes nothing.</summary>
+    /// <summary>Whether the result of <see cref="Of"/> may differ from the published headers. Decodes no header.</summary>
     public static bool MayChange(Origin? origin, int failures) =>
         failures > 0 || origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
 
@@ -41,7 +44,8 @@ public static class DeliveryHeaders
             RoutingHeaders.IsHidden(header) || ours.Exists(other => other.Name.Span.SequenceEqual(header.Name.Span)));
         FieldTable valid = FieldTable.Join([.. origin is { WasDelayed: true } ? kept.Select(NegateDelay) : kept, .. ours]);
 
-        // Keep the tail that this node cannot parse: the consumer may know its field types.
+        // The published headers may end with bytes that this node cannot parse. Keep them: the consumer may know their field
+        // types.
         return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
     }
 
@@ -78,7 +82,8 @@ public static class DeliveryHeaders
     }
 
     /// <summary>
-    /// RabbitMQ removes the first occurrence of each BCC key, even if that occurrence is not in the BCC header.
+    /// The routing keys for an entry of x-death, without the BCC keys. As in RabbitMQ, the first occurrence of each BCC key is
+    /// removed, even if that occurrence is the routing key or is in the CC header.
     /// </summary>
     private static List<object?> RoutingKeysOf(Death death, FieldTable headers)
     {

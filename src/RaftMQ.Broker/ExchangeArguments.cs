@@ -63,7 +63,8 @@ public static class ExchangeArguments
     public static string TypeOf(in ExchangeSettings settings) => settings.IsDelayed ? Delayed : NameOf(settings.Type);
 
     /// <summary>
-    /// The arguments as the client wrote them. For an exchange created through <c>/v1</c>, equivalent arguments.
+    /// The arguments as the client wrote them. An exchange that was created through <c>/v1</c> has no arguments, so they are
+    /// built from its settings.
     /// </summary>
     public static FieldTable ArgumentsOf(in ExchangeSettings settings) =>
         settings is { Arguments.IsEmpty: true, Alternate.IsEmpty: false }

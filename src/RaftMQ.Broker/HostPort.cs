@@ -9,7 +9,7 @@ namespace RaftMQ.Broker;
 /// <param name="Port">1 to 65,535.</param>
 public sealed record HostPort(string Host, int Port)
 {
-    // The limit for a member's address (see Member), with brackets, colon and port.
+    // The maximum size of a member's address (see Member), including brackets, colon and port.
     private const int MaxBytes = 255;
 
     /// <summary>Parses an address.</summary>

@@ -7,10 +7,10 @@ using static System.Threading.LazyInitializer;
 
 namespace RaftMQ.Broker;
 
-// The parts below are created at their first use, because they need the init-only properties.
+// The objects in this file are created at their first use, because they need the init-only properties.
 public sealed partial class MessageBroker
 {
-    /// <summary>The size of a log entry, which bounds all parts of one request together.</summary>
+    /// <summary>The maximum size of one request with all its parts, in bytes. A request must fit into one log entry.</summary>
     public const int MaxRequestBytes = LogEntry.MaxPayloadBytes;
 
     /// <summary>The options of the node. The limits in these options apply until the node knows the cluster's limits.</summary>
@@ -31,9 +31,9 @@ public sealed partial class MessageBroker
 
     internal ClusterConnections AllConnections => EnsureInitialized(ref field, () => new ClusterConnections(Node, Peers));
 
-    /// <summary>Null unless <see cref="StartMetrics"/> was called.</summary>
+    /// <summary>The metrics of this node; null unless <see cref="StartMetrics"/> was called.</summary>
     internal NodeMetrics? Metrics { get; private set; }
 
-    /// <summary>Records metrics for <c>/metrics</c>, until the result is disposed.</summary>
+    /// <summary>Starts recording metrics for <c>/metrics</c>. Dispose the returned object to stop.</summary>
     public IDisposable StartMetrics() => Metrics = new NodeMetrics(Node, Monitor);
 }

@@ -35,7 +35,7 @@ public sealed partial class MessageBroker
     /// <summary>The clock by which tokens and certificates expire.</summary>
     public TimeProvider Clock { get; }
 
-    /// <summary>Records changes and refusals. A protocol adds the logins that it refuses by itself.</summary>
+    /// <summary>The audit log of changes and refusals. A protocol that refuses a login by itself records that here.</summary>
     public AuditLog Audit { get; }
 
     /// <summary>The clients that keep a connection to this node.</summary>
@@ -44,7 +44,10 @@ public sealed partial class MessageBroker
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
 
-    /// <summary>The latest period in which leaders have confirmed this node; null before the first period.</summary>
+    /// <summary>
+    /// The latest period in which this node was not cut off, because leaders confirmed that they hear it; null before the first
+    /// period.
+    /// </summary>
     public ServingPeriod? Serving => Node.Status.Serving;
 
     internal IQueueService Node { get; }
@@ -62,8 +65,8 @@ public sealed partial class MessageBroker
     internal ScanLimiter Scans { get; } = new();
 
     /// <summary>
-    /// A list of messages waits while its user has 4,000 listed messages in flight. Otherwise a few connections would fill the
-    /// node's input queues, which all users share.
+    /// Limits the messages in flight that were published as part of a list. A new list waits while its user has 4,000 such
+    /// messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
     /// </summary>
     internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
 
@@ -99,8 +102,8 @@ public interface IClientConnection
     string Protocol { get; }
 
     /// <summary>
-    /// An object that is equal for all sessions of one connection. The requests of a connection take effect in order, and
-    /// expensive requests slow down only their own connection.
+    /// Identifies the connection: all sessions of one connection return an equal object. The node uses it to keep the requests of
+    /// a connection in order, and to slow down only the connection that sends expensive requests.
     /// </summary>
     object Id { get; }
 
@@ -116,8 +119,8 @@ public interface IClientConnection
     Task ReserveResponseAsync() => Task.CompletedTask;
 
     /// <summary>
-    /// The current request for the audit log, in the protocol's terms: for HTTP, the method and the path. The session asks for
-    /// this when it changes the cluster, writes a backup, or closes a connection.
+    /// Describes the current request for the audit log, in the protocol's terms: for HTTP, the method and the path. The session
+    /// calls this when it changes the cluster, writes a backup, or closes a connection.
     /// </summary>
     (string Action, string Target) DescribeRequest() => (Protocol, "");
 }

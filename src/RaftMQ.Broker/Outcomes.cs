@@ -10,7 +10,8 @@ namespace RaftMQ.Broker;
 public static class Outcomes
 {
     /// <summary>Why a request was not executed; null if the request was executed.</summary>
-    /// <param name="result">Must not be <see cref="RequestOutcome.Cancelled"/>: no client waits for that response.</param>
+    /// <param name="result">The result of the request. Its outcome must not be <see cref="RequestOutcome.Cancelled"/>, because no
+    /// client waits for the response to a cancelled request.</param>
     /// <param name="queue">The queue that the request names.</param>
     /// <param name="status">The node's current status, which explains why the node is not ready or has no leader.</param>
     public static Problem? ProblemOf(in OperationResult result, string queue, NodeStatus status)
@@ -56,7 +57,7 @@ public static class Outcomes
     /// <summary>The problem of a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };
 
-    /// <summary>RabbitMQ's words for the limit of queues of a virtual host; null for any other result.</summary>
+    /// <summary>RabbitMQ's error text for a virtual host that has reached its queue limit; null for any other reply.</summary>
     public static string? QueueLimitText(in RequestResult reply, string queue, string virtualHost) =>
         reply is { Refusal: Refusal.LimitReached, Resource: Resource.Queues, Scope: LimitScope.VirtualHost }
             ? $"cannot declare queue '{queue}': queue limit in vhost '{virtualHost}' ({reply.Limit}) is reached"

@@ -11,7 +11,9 @@ public sealed record Problem(Reason Reason, string? What = null)
 {
     private const int MaxWhatCharacters = 2_000;
 
-    /// <summary>The details of this case. The text is truncated, because it could repeat megabytes of a request.</summary>
+    /// <summary>
+    /// The details of this case. A long text is truncated, because it may quote a request of several megabytes.
+    /// </summary>
     public string? What { get; init; } = What is not { Length: > MaxWhatCharacters } ? What
         : What[..(char.IsLowSurrogate(What[MaxWhatCharacters]) ? MaxWhatCharacters - 1 : MaxWhatCharacters)] + "…";
 
@@ -45,7 +47,9 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>With <see cref="Refusal.SettingsDiffer"/>: the setting that differs, and its current value.</summary>
     public (QueueSetting Setting, long Value)? DifferingSetting { get; init; }
 
-    /// <summary>Whether the node could not read what it needs to check a login or a permission.</summary>
+    /// <summary>
+    /// Whether the problem is that the node could not read the state that it needs to check a login or a permission.
+    /// </summary>
     public bool IsOfAccessCheck { get; init; }
 
     /// <summary>The client address of the leader, if this node does not lead and does not forward.</summary>
@@ -75,7 +79,7 @@ public sealed record Problem(Reason Reason, string? What = null)
     public string Detail =>
         string.Join(' ', new[] { What, AdviceWithNames }.OfType<string>().Select(part => $"{Capitalised(part)}."));
 
-    /// <summary>The advice, with the name of the queue or exchange in its paths.</summary>
+    /// <summary>The advice, with the placeholder <c>{queue}</c> or <c>{exchange}</c> replaced by the actual name.</summary>
     private string? AdviceWithNames
     {
         get

@@ -12,7 +12,9 @@ public static class PropertyRules
     /// <summary>The header with the deduplication id of a message, as RabbitMQ's plugin for deduplication names it.</summary>
     public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;
 
-    /// <summary>Sets the priority, the time to live, the delay, the deduplication id and the use of CC and BCC.</summary>
+    /// <summary>
+    /// Applies AMQP properties to a message: priority, time to live, delay, deduplication id, and routing by CC and BCC.
+    /// </summary>
     /// <exception cref="ProblemException">The expiration is invalid, or CC or BCC is not a list.</exception>
     public static NewMessage Apply(NewMessage publish, MessageProperties properties)
     {

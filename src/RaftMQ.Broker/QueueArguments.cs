@@ -50,7 +50,7 @@ public static class QueueArguments
                 + current + (name is "durable" or TypeArgument ? "" : "; raftmq queue set changes settings")
             : null;
 
-    /// <summary>The name of a type. RabbitMQ's clients see a native queue as a quorum queue.</summary>
+    /// <summary>The name of a queue type for RabbitMQ's clients. They see a native queue as a quorum queue.</summary>
     public static string NameOf(QueueType type) => type == QueueType.Classic ? "classic" : "quorum";
 
     /// <summary>Parses the name of a queue type.</summary>

@@ -9,18 +9,24 @@ namespace RaftMQ.Broker;
 /// </summary>
 internal sealed class ScanLimiter
 {
-    /// <summary>Scans get at most a third of the replica's time.</summary>
+    /// <summary>
+    /// The pause after a scan, as a multiple of the scan's duration. So scans get at most a third of the replica's time.
+    /// </summary>
     private const int PausePerWork = 2;
 
-    /// <summary>Timers cannot measure shorter pauses, so short pauses are added up.</summary>
+    /// <summary>
+    /// The minimum pause. Timers cannot measure less, so shorter pauses are added up until they reach this value.
+    /// </summary>
     private static readonly TimeSpan _shortestPause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Caps the pause: a scan also seems long if the process was suspended during the scan.</summary>
+    /// <summary>
+    /// The maximum pause. Without it, a process that was suspended during a scan would cause a very long pause.
+    /// </summary>
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(1);
 
     private readonly Turns _turns = new(1, 1);
 
-    /// <summary>Only the scan that has the turn uses this field.</summary>
+    /// <summary>The sum of the pauses that are not taken yet. Needs no lock, because only the current scan uses it.</summary>
     private TimeSpan _owedPause;
 
     /// <summary>Waits for the user's turn, and then lets <paramref name="read"/> run the scan on the replica's thread.</summary>

@@ -13,7 +13,7 @@ public sealed class Turns(int places, int placesOfUser)
     /// <summary>Waits for a place. Call <see cref="Leave"/> afterwards, unless the wait was cancelled.</summary>
     public Task EnterAsync(string name, CancellationToken cancellation) => EnterAsync(name, 1, cancellation);
 
-    /// <summary>Waits for several places. The last request that enters may exceed the limits.</summary>
+    /// <summary>Waits for several places. A request enters as soon as one place is free, so it may exceed the limits.</summary>
     public async Task EnterAsync(string name, int count, CancellationToken cancellation)
     {
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

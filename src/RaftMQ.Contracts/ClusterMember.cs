@@ -26,13 +26,16 @@ public record ClusterMember
     /// <summary>The address for the other nodes, as host:port.</summary>
     public required string Peer { get; init; }
 
-    /// <summary>voter, learner, incoming or outgoing.</summary>
+    /// <summary>The member's right to vote: voter, learner, incoming or outgoing.</summary>
     public required string Suffrage { get; init; }
 
     /// <summary>The voter that leaves when this learner is promoted; null for none.</summary>
     public uint? Replaces { get; init; }
 
-    /// <summary>The last entry that the member has stored. Null unless the leader reports, and the member has replied.</summary>
+    /// <summary>
+    /// The index of the last entry that the member has stored. Only the leader knows it, after the member has replied; otherwise
+    /// null.
+    /// </summary>
     public ulong? MatchIndex { get; init; }
 
     /// <summary>The newest cluster version that the member supports; null without a link to the reporting node.</summary>
@@ -41,10 +44,15 @@ public record ClusterMember
     /// <summary>How many snapshot bytes the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
     public long? SnapshotBytes { get; init; }
 
-    /// <summary>How long the member has not replied to the reporting leader; null if less than an election timeout.</summary>
+    /// <summary>
+    /// How long the member has not replied to the leader. Null if this is less than an election timeout, or if the reporting node
+    /// is not the leader.
+    /// </summary>
     public long? SilentMs { get; init; }
 
-    /// <summary>Whether the member last reported space for publishes. For other members, only the leader knows.</summary>
+    /// <summary>
+    /// Whether the member had space for publishes when it last reported. Only the leader knows this about other members.
+    /// </summary>
     public bool? AcceptsPublishes { get; init; }
 
     /// <summary>Whether the member takes no part because its data folder is an older copy. Only the leader knows.</summary>
@@ -67,7 +75,7 @@ public sealed record OverviewNode : ClusterMember
     public OverviewNode(ClusterMember member)
         : base(member) => Role = Unreachable;
 
-    /// <summary>leader, follower, candidate or unreachable.</summary>
+    /// <summary>The member's role: leader, follower, candidate or unreachable.</summary>
     public required string Role { get; init; }
 
     /// <summary>The latest term that the member knows.</summary>

@@ -30,8 +30,8 @@ public sealed record ClusterReport
     public required bool Joint { get; init; }
 
     /// <summary>
-    /// Whether the configuration is known to be committed; null before the first entry. Another leader may revert an
-    /// uncommitted configuration.
+    /// Whether the configuration is known to be committed; null before the first entry. Another leader may revert an uncommitted
+    /// configuration.
     /// </summary>
     public bool? Committed { get; init; }
 
@@ -47,7 +47,9 @@ public sealed record ClusterReport
     /// <summary>Why the node takes no part in its cluster, and what an operator must do; otherwise null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>Voters that came back with an empty data folder; null if the other voters can elect a leader.</summary>
+    /// <summary>
+    /// The voters that came back with an empty data folder, if no leader can be elected without them; otherwise null.
+    /// </summary>
     public IReadOnlyList<uint>? LostFolders { get; init; }
 
     /// <summary>The member that leads. Null if there is no leader, or if the leader has been removed.</summary>

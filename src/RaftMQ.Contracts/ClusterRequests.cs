@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace RaftMQ.Contracts;
 
-/// <summary>The next leader.</summary>
+/// <summary>A request to transfer the leadership.</summary>
 /// <param name="Node">The id of the next leader. The default is the node with the most complete log.</param>
 [Example("""{"node": 2}""")]
 public sealed record TransferLeadershipRequest([property: Range(1, uint.MaxValue)] uint? Node = null);

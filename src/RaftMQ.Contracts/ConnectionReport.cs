@@ -4,7 +4,7 @@ namespace RaftMQ.Contracts;
 /// <param name="Id">The id for closing the connection.</param>
 /// <param name="Session">The session id, which the list of consumers refers to. A restarted node reuses session ids.</param>
 /// <param name="Node">The node that the client is connected to.</param>
-/// <param name="Name">The addresses of client and node.</param>
+/// <param name="Name">The name of the connection: the addresses of the client and the node.</param>
 /// <param name="ClientName">The name that the client has given the connection.</param>
 /// <param name="Product">The name of the client library.</param>
 /// <param name="User">The user that has logged in.</param>
@@ -14,7 +14,7 @@ namespace RaftMQ.Contracts;
 /// <param name="ChannelCount">The number of open channels.</param>
 /// <param name="Channels">The ids of the first 100 channels.</param>
 /// <param name="Consumers">The number of subscribed consumers.</param>
-/// <param name="Held">The unsettled messages, which return to their queues when the connection closes.</param>
+/// <param name="Held">The number of unsettled messages. They return to their queues when the connection closes.</param>
 /// <param name="WithoutConfirms">Whether the client has published with neither a confirm nor a transaction.</param>
 public sealed record ConnectionReport(
     string Id, string Session, uint Node, string Name, string? ClientName, string? Product, string User, string Vhost, bool Tls,
@@ -26,6 +26,6 @@ public sealed record ConnectionReport(
 /// <param name="Unreachable">The nodes that have not responded.</param>
 public sealed record ConnectionList(IReadOnlyList<ConnectionReport> Connections, int Total, IReadOnlyList<uint> Unreachable)
 {
-    /// <summary>The maximum of offset plus limit.</summary>
+    /// <summary>The maximum value of offset plus limit in a request for this list.</summary>
     public const int MaxListed = 1_000;
 }

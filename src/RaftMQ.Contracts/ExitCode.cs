@@ -54,7 +54,8 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
         NeedsPerson: true);
 
     /// <summary>
-    /// Applying a log entry has thrown. A supervisor restarts the node, because a lack of memory may be temporary.
+    /// Applying a log entry threw an exception. A supervisor restarts the node, because the cause may be a temporary lack of
+    /// memory.
     /// </summary>
     public static readonly ExitCode EntryFailed = new(
         8, "entry-failed", "a log entry cannot be applied, because of a bug or a lack of memory", NeedsPerson: false);

@@ -6,7 +6,9 @@ public static class HeaderNames
     /// <summary>In a refusal: the token of its <see cref="Reason"/>.</summary>
     public const string Reason = "RaftMQ-Reason";
 
-    /// <summary>The log index at which the response was decided, in decimal. A later request never gets a lower index.</summary>
+    /// <summary>
+    /// The log index of the state that the response reflects, in decimal. A later request never gets a lower index.
+    /// </summary>
     public const string Index = "RaftMQ-Index";
 
     /// <summary>The leader's client address, as host:port. Sent by a follower that does not forward the request.</summary>
@@ -15,7 +17,10 @@ public static class HeaderNames
     /// <summary>In a refusal without a body: the value of the exceeded limit, then its description.</summary>
     public const string Limit = "RaftMQ-Limit";
 
-    /// <summary>The prefix for the headers of a raw message.</summary>
+    /// <summary>
+    /// The prefix of the HTTP headers that carry the headers of a raw message. A raw message is sent as the HTTP body, without
+    /// JSON.
+    /// </summary>
     public const string MessageHeader = "RaftMQ-Header-";
 
     /// <summary>The receipt of a raw message.</summary>

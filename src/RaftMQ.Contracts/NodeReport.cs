@@ -26,7 +26,9 @@ public sealed record NodeReport
     /// <summary>The id of the data folder in 16 hexadecimal digits.</summary>
     public required string Incarnation { get; init; }
 
-    /// <summary>recovering, uninitialised, awaiting-promotion, member, removed, older-copy, stopping or stopped.</summary>
+    /// <summary>
+    /// The phase of the node: recovering, uninitialised, awaiting-promotion, member, removed, older-copy, stopping or stopped.
+    /// </summary>
     public required string Phase { get; init; }
 
     /// <summary>Why the node cannot take part in its cluster, and what the operator must do; otherwise null.</summary>
@@ -35,7 +37,7 @@ public sealed record NodeReport
     /// <summary>Whether the node has all data of the other nodes. Only then may you stop another node.</summary>
     public required bool CaughtUp { get; init; }
 
-    /// <summary>leader, follower or candidate.</summary>
+    /// <summary>The node's role: leader, follower or candidate.</summary>
     public required string Role { get; init; }
 
     /// <summary>The latest term that the node knows.</summary>
@@ -71,7 +73,7 @@ public sealed record NodeReport
     /// <summary>How often the log was synced since the process started.</summary>
     public required long LogSyncs { get; init; }
 
-    /// <summary>Whole days until a certificate in force expires; null without TLS.</summary>
+    /// <summary>Whole days until a certificate that the node uses expires; null without TLS.</summary>
     public int? CertificateDaysLeft { get; init; }
 
     /// <summary>The limits, and how much of each is in use.</summary>
@@ -80,7 +82,7 @@ public sealed record NodeReport
     /// <summary>The configured members that an uninitialised node has not reached yet.</summary>
     public required IReadOnlyList<uint> WaitingFor { get; init; }
 
-    /// <summary>The members in the node's log.</summary>
+    /// <summary>The members of the cluster, according to the node's log.</summary>
     public required IReadOnlyList<MemberReport> Members { get; init; }
 }
 
@@ -92,7 +94,7 @@ public sealed record LimitReport(string Name, long Used, long? Limit);
 
 /// <summary>A member of a cluster, as the log stores it.</summary>
 /// <param name="Node">The id of the node.</param>
-/// <param name="Suffrage">voter, learner, incoming or outgoing.</param>
+/// <param name="Suffrage">The member's right to vote: voter, learner, incoming or outgoing.</param>
 /// <param name="Incarnation">The id of the member's data folder in 16 hexadecimal digits; zeros for a learner.</param>
 /// <param name="Client">The address for clients, as host:port.</param>
 /// <param name="Peer">The address for the other nodes, as host:port.</param>

@@ -47,10 +47,10 @@ public sealed record Overview
 public sealed record OverviewProblem(
     string Severity, string Code, string Text, string Advice, uint? Node = null, string? Vhost = null, string? Queue = null)
 {
-    /// <summary>Clients are refused now, or soon will be.</summary>
+    /// <summary>The severity of a problem that makes the cluster refuse clients, now or soon.</summary>
     public const string Critical = "critical";
 
-    /// <summary>The cluster works, but needs attention.</summary>
+    /// <summary>The severity of a problem that needs attention while the cluster still works.</summary>
     public const string Warning = "warning";
 }
 

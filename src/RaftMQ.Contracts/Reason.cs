@@ -49,7 +49,9 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "cluster-full", 507, "the limit for all queues together is reached",
         "consume messages of any queue, or raise the limit with raftmq cluster limits");
 
-    /// <summary>The cluster, the virtual host or the user may have no more queues, exchanges, bindings or the like.</summary>
+    /// <summary>
+    /// The cluster, the virtual host or the user has the maximum number of a resource, such as queues, exchanges or bindings.
+    /// </summary>
     public static readonly Reason LimitReached = new(
         "limit-reached", 429, "a limit is reached",
         "delete some, or raise the limit with raftmq cluster limits", RetryAfterSeconds: 60);
@@ -119,7 +121,9 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "vhost-not-empty", 409, "the virtual host has queues; nothing was deleted",
         "delete it without ifEmpty, or delete its queues first");
 
-    /// <summary>The name is not free until the cluster has removed all contents of the former virtual host.</summary>
+    /// <summary>
+    /// A virtual host of this name is being deleted. The name is free once the cluster has removed all its contents.
+    /// </summary>
     public static readonly Reason VirtualHostBeingDeleted = new(
         "vhost-being-deleted", 409, "a virtual host of this name is being deleted", "try again", RetryAfterSeconds: 1);
 
@@ -199,7 +203,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason Overloaded = new(
         "overloaded", 429, "too many requests are in progress; nothing was done", "send it again", RetryAfterSeconds: 1);
 
-    /// <summary>Not executed: a disk or a disk budget is full except for its reserve.</summary>
+    /// <summary>Not executed: a disk or a disk budget has only its reserved space left.</summary>
     public static readonly Reason DiskFull = new(
         "disk-full",
         507,
@@ -224,7 +228,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason Stopping = new(
         "stopping", 503, "this node is stopping; nothing was done", "send it to another node", RetryAfterSeconds: 1);
 
-    /// <summary>The request has timed out. It may have been executed, or may still be.</summary>
+    /// <summary>The request has timed out. It may have been executed, or may still be executed later.</summary>
     public static readonly Reason OutcomeUnknown = new(
         "outcome-unknown", 504, "no result in time; the request may have been executed, or may still be",
         "send it again with the same Idempotency-Key; without a key it may be done twice");
@@ -256,7 +260,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "send it again when GET /v1/cluster shows no joint configuration",
         RetryAfterSeconds: 1);
 
-    /// <summary>Not executed: too few of the future voters respond.</summary>
+    /// <summary>Not executed: too few of the nodes that would vote after the change respond.</summary>
     public static readonly Reason TooFewVoters = new(
         "too-few-voters",
         503,

@@ -8,6 +8,9 @@ namespace RaftMQ.Broker.Cluster;
 /// <summary>Changes the members or the leader. Only the leader executes a change, and every change is idempotent.</summary>
 internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerQuestions peers)
 {
+    /// <summary>
+    /// Executes a change on this node. A follower forwards the change to the leader, or returns the leader's address.
+    /// </summary>
     /// <param name="forward">Whether a follower forwards the change. A web page cannot follow a redirect to another node.</param>
     /// <exception cref="ProblemException">The change was refused, or its outcome is unknown.</exception>
     public async Task<ChangeReply> ExecuteAsync(ClusterChange change, bool forward, CancellationToken cancellation)
@@ -26,7 +29,7 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
 
     private async Task<ChangeVerdict> ForwardAsync(ClusterChange change, NodeId leader)
     {
-        // The leader replies within its own request timeout.
+        // The leader replies within its own request timeout, so wait one second longer than that.
         var timeout = TimeSpan.FromMilliseconds(options.Replica.RequestTimeoutMilliseconds + 1_000);
         PeerResponse reply =
             await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
@@ -46,7 +49,8 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
 }
 
 /// <summary>The result of a change of the cluster that was not refused.</summary>
-/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if executed.</param>
+/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if the change was
+/// executed.</param>
 public readonly record struct ChangeReply(string? RedirectTo);
 
 /// <summary>A change that a follower forwards to the leader.</summary>
@@ -97,8 +101,8 @@ internal sealed record ForwardedChange(string Kind, uint Node, string Client = "
 
 /// <summary>The outcome of a change on the leader.</summary>
 /// <param name="Why">Why the change was refused, as text for the user; otherwise null.</param>
-/// <param name="IsTargetNotReady">Whether a leadership transfer was refused before it began, so that a retry is cheap. A transfer
-/// that has timed out is not retried, because each attempt blocks all writes.</param>
+/// <param name="IsTargetNotReady">Whether a leadership transfer was refused before it began. A retry is then cheap. False for a
+/// transfer that has timed out: it is not retried, because each attempt blocks all writes.</param>
 internal sealed record ChangeVerdict(ChangeOutcome Outcome, string? Why, bool IsTargetNotReady = false)
 {
     public static ChangeVerdict Of(ChangeResult result) => new(

@@ -14,7 +14,7 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>At most two listings at a time: the replies are large, and share the peer links with Raft.</summary>
+    /// <summary>Allows two list requests at a time, because their replies are large and share the peer links with Raft.</summary>
     private readonly SemaphoreSlim _lists = new(2);
 
     public async Task<ConnectionList> ListAsync(string search, int offset, int limit, CancellationToken cancellation)
@@ -67,12 +67,14 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 /// <summary>Lists and closes the AMQP connections of this node, on behalf of any node.</summary>
 internal sealed class NodeConnections(IQueueService queues, ClientDirectory clients, uint node)
 {
-    // Clients control their channel count and their names, and a reply must fit into one peer message.
+    // These limits truncate the channel list and the names in the report of a connection. Clients choose both, and a reply must
+    // fit into one peer message.
     private const int MaxChannels = 100;
     private const int MaxCharacters = 200;
 
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1.5));
 
+    /// <summary>Finds the first connections of this node that match a search.</summary>
     /// <returns>Null if the node cannot read its consumers now.</returns>
     public async Task<ConnectionPage?> FindAsync(ConnectionSearch search)
     {
@@ -96,7 +98,9 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
         return client is not null;
     }
 
-    /// <summary>The id includes the connection time, because session ids start at 1 again after a restart.</summary>
+    /// <summary>
+    /// The id of a connection. It includes the time of connecting, because session ids start at 1 again after a restart.
+    /// </summary>
     private string IdOf(IListedClient client) => $"{SessionOf(client)}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
 
     private string SessionOf(IListedClient client) => $"{node}-{client.Session}";

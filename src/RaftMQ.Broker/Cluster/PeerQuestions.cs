@@ -13,7 +13,10 @@ namespace RaftMQ.Broker.Cluster;
 /// </summary>
 public sealed class PeerQuestions
 {
-    /// <summary>The longest time that a hanging node can delay a client that opens a connection or a channel.</summary>
+    /// <summary>
+    /// The timeout for asking other nodes for their client counts. A hanging node delays the opening of a connection or a channel
+    /// by this time at most.
+    /// </summary>
     private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly IQueueService _queues;
@@ -31,7 +34,7 @@ public sealed class PeerQuestions
     /// <inheritdoc cref="Node.PeerInquiries.AskAsync"/>
     public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
 
-    /// <summary>Sets the transport for questions, once the node has started.</summary>
+    /// <summary>Sets the function that sends questions to other nodes. Call this once the node has started.</summary>
     public void Connect(Ask ask) => (_ask, _clients.Counts.AskOtherNodes) = (ask, CountOnOthersAsync);
 
     /// <summary>Replies to another node. A question that is invalid or unknown gets an empty reply.</summary>
@@ -114,17 +117,19 @@ internal sealed record PeerResponse
 
     public ClientUse? Count { get; init; }
 
-    /// <summary>Whether the connection or the channel existed.</summary>
+    /// <summary>Whether the connection or the channel was closed; false if it did not exist.</summary>
     public bool? Closed { get; init; }
 
     public ChangeVerdict? Change { get; init; }
 
-    /// <summary>If true, the question certainly had no effect.</summary>
+    /// <summary>Whether the question was never sent to the other node. The question then had no effect.</summary>
     [JsonIgnore]
     public bool WasNotSent { get; init; }
 }
 
-/// <summary>A new field in a question or a reply needs a default value, because older nodes do not send the field.</summary>
+/// <summary>
+/// Source-generated JSON for questions and replies. A new field needs a default value, because older nodes do not send it.
+/// </summary>
 [JsonSerializable(typeof(PeerQuestion))]
 [JsonSerializable(typeof(PeerResponse))]
 [JsonSourceGenerationOptions(

@@ -5,14 +5,15 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// Some dead letters leave their queue only with a later log entry. Deleting the queue before that entry would lose them
-/// (docs/decisions/0034). So a connection waits for its dead letters before it does anything that may delete a queue.
+/// Lets a connection wait until its dead letters have left their queues. Some dead letters leave only with a later log entry, and
+/// deleting the queue before that entry would lose them (docs/decisions/0034). So a connection waits before it does anything that
+/// may delete a queue.
 /// </summary>
 internal sealed class LeavingDeadLetters(IQueueService node)
 {
     private const int MaxQueues = 64;
 
-    /// <summary>Limits the wait to about ten seconds.</summary>
+    /// <summary>The maximum number of checks in one wait. This limits the wait to about ten seconds.</summary>
     private const int MaxChecks = 1_000;
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
@@ -31,7 +32,10 @@ internal sealed class LeavingDeadLetters(IQueueService node)
         }
     }
 
-    /// <summary>Waits for the dead letters of the recorded queues, and of a queue that is about to be deleted.</summary>
+    /// <summary>
+    /// Waits until all dead letters have left the recorded queues and the queue <paramref name="deleted"/>, which the caller is
+    /// about to delete.
+    /// </summary>
     public async Task WaitAsync(QueueName? deleted = null)
     {
         uint[] queues = Interlocked.Exchange(ref _queues, []);

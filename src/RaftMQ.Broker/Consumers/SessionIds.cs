@@ -1,9 +1,10 @@
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// Allocates the 32-bit ids of a node's sessions and consumers. The ids wrap around, for example after 50 days of 1,000 gets a
-/// second. Ids that a connection still uses are skipped. The cluster also remembers the id of a cancelled consumer with unsettled
-/// messages; a request with that id is refused, and retried with the next id.
+/// Allocates the 32-bit ids of a node's sessions and consumers. The ids wrap around, for example after 50 days with 1,000
+/// <c>basic.get</c> requests a second. Ids that a connection still uses are skipped. A cancelled consumer with unsettled messages
+/// keeps its id in the cluster, but not here. The cluster refuses a request with such an id, and the session retries with the
+/// next id.
 /// </summary>
 internal sealed class SessionIds
 {

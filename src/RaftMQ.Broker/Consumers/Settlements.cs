@@ -7,15 +7,17 @@ namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
 /// Collects the settlements of a client, so that many acknowledgements become one request for each queue. The settlements of one
-/// queue keep their order. A request is retried in the background, and has no result: a late receipt changes nothing.
-/// Thread-safe.
+/// queue keep their order. A request is retried in the background. The caller gets no result, because a receipt that arrives too
+/// late is simply ignored. Thread-safe.
 /// </summary>
 public sealed class Settlements
 {
     private const int MaxReceipts = 1_000;
     private const int KeptCapacity = 16;
 
-    /// <summary>Pooled, because a group keeps up to 16 KiB, and a node has many more channels than groups in use.</summary>
+    /// <summary>
+    /// The pool of groups. A group keeps up to 16 KiB, and only a few of a node's channels need a group at the same time.
+    /// </summary>
     private static readonly ObjectPool<Group> _groups = ObjectPool.Create<Group>();
 
     private readonly BrokerSession _session;
@@ -24,7 +26,10 @@ public sealed class Settlements
 
     internal Settlements(BrokerSession session) => _session = session;
 
-    /// <summary>Completes when the returned messages are back in their queues. An earlier read would miss them.</summary>
+    /// <summary>
+    /// Completes when the messages that the client has returned are back in their queues. Await this task before reading a queue;
+    /// otherwise the read may miss these messages.
+    /// </summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>

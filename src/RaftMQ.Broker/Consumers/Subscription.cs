@@ -6,8 +6,8 @@ using RaftMQ.Replica.Consumers;
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
-/// Pushes the messages of one queue to a consumer. The object exists before <see cref="StartAsync"/>, because the first
-/// delivery may come before that method returns.
+/// Pushes the messages of one queue to a consumer. Creating and starting are separate steps, because the first delivery may
+/// arrive before <see cref="StartAsync"/> returns.
 /// </summary>
 public sealed class Subscription
 {
@@ -60,13 +60,17 @@ public sealed class Subscription
     public ValueTask SetPrefetchAsync(Prefetch prefetch) =>
         ExecuteIfSubscribedAsync(new SetPrefetch(_target.Id, prefetch.Messages) { Mode = prefetch.Mode }, null);
 
-    /// <summary>Allows more deliveries; see <see cref="Prefetch.IsMetered"/>. Retried in the background. Thread-safe.</summary>
+    /// <summary>
+    /// Allows this many more deliveries to a consumer whose prefetch is metered (<see cref="Prefetch.IsMetered"/>). The request
+    /// is retried in the background. Thread-safe.
+    /// </summary>
     public void Grant(int messages) =>
         _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
 
     /// <summary>
-    /// Sets the prefetch to 0. Call this before the consumer returns its messages, or it would receive them again. The consumer
-    /// stays subscribed, so that the next single active consumer starts only when all messages are back in order. Idempotent.
+    /// Stops the deliveries by setting the prefetch to 0. Call this before the consumer returns its messages, or it would receive
+    /// them again. The consumer stays subscribed. So in a queue with a single active consumer, the next consumer starts only
+    /// after all messages have returned, and gets them in order. Idempotent.
     /// </summary>
     public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
 
@@ -85,7 +89,7 @@ public sealed class Subscription
         Release();
     }
 
-    /// <summary>Frees the id of a subscription after <see cref="IConsumer.OnEnded"/>.</summary>
+    /// <summary>Frees the id of the subscription. Call this after <see cref="IConsumer.OnEnded"/>.</summary>
     public void Release() => _session.ReleaseId(_target.Id);
 
     private async ValueTask ExecuteIfSubscribedAsync<T>(T operation, Target? target)
@@ -97,11 +101,13 @@ public sealed class Subscription
         }
         catch (ProblemException refused) when (refused.Problem.Refusal is Refusal.NoSuchConsumer or Refusal.NoSuchQueue)
         {
-            // The queue was deleted, and the consumer with it.
+            // The queue was deleted, so the consumer no longer exists.
         }
     }
 
-    /// <summary>The replica's view of the consumer. Nested, so that a protocol needs no reference to the replica.</summary>
+    /// <summary>
+    /// Adapts an <see cref="IConsumer"/> to the replica's interface, so that a protocol needs no reference to the replica.
+    /// </summary>
     private sealed class Target(BrokerSession session, IConsumer consumer) : IDeliveryTarget
     {
         public uint Id { get; } = session.ReserveId();
@@ -125,9 +131,9 @@ public sealed class Subscription
 }
 
 /// <summary>Limits the deliveries to a consumer.</summary>
-/// <param name="Messages">0 to 65,535.</param>
-/// <param name="IsMetered">If false, the count limits the unsettled messages. If true, the count limits the deliveries until the
-/// next <see cref="Subscription.Grant"/>; a quorum queue still limits the unsettled messages.</param>
+/// <param name="Messages">The limit, 0 to 65,535 messages.</param>
+/// <param name="IsMetered">If false, <paramref name="Messages"/> limits the unsettled messages. If true, it limits the deliveries
+/// until the next <see cref="Subscription.Grant"/>. A quorum queue limits the unsettled messages in both cases.</param>
 public readonly record struct Prefetch(int Messages, bool IsMetered)
 {
     internal PrefetchMode Mode => IsMetered ? PrefetchMode.Metered : PrefetchMode.Held;
@@ -140,8 +146,8 @@ public interface IConsumer
     void OnSubscribed();
 
     /// <summary>Delivers a message. The consumer holds the message until it is settled or the session ends.</summary>
-    /// <param name="payload">The encoded payload. A reference to it keeps the whole log entry in memory. If the payload is empty,
-    /// call <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
+    /// <param name="payload">The encoded payload. A reference to it keeps the whole log entry in memory. If it is empty, the
+    /// consumer must load the payload from the disk with <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload);
 
     /// <summary>Called when the queue was deleted, or when the session was lost and closed.</summary>

@@ -2,9 +2,9 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Broker.Metrics;
 
-/// <summary>A metric that exists for all queues together, and for each queue.</summary>
+/// <summary>A metric that is reported both as a total of all queues and for each single queue.</summary>
 /// <param name="Name">The name after <c>raftmq.</c> or <c>raftmq.queue.</c>.</param>
-/// <param name="Values">The series. If there are several, each has an attribute.</param>
+/// <param name="Values">The series of the metric. If there are several, an attribute tells them apart.</param>
 internal sealed record MessageMetric(string Name, string Unit, string Help, params MessageMetric.Value[] Values)
 {
     private const string Message = "{message}";

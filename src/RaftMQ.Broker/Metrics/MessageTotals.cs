@@ -16,8 +16,8 @@ internal sealed class MessageTotals(IQueueService queues)
     private volatile Reading? _last;
 
     /// <summary>
-    /// Reads the state of this node; null after a timeout. Also null until the node has caught up once: while the node replays
-    /// its log, old messages would look like new traffic.
+    /// Reads the state of this node. Returns null after a timeout. Also returns null until the node has caught up for the first
+    /// time, because old messages would look like new traffic while the node replays its log.
     /// </summary>
     public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
         where TValue : class =>
@@ -51,7 +51,10 @@ internal sealed class MessageTotals(IQueueService queues)
     public async Task RefreshAsync() =>
         _last = await ReadAsync(state => new Reading(state.Totals(), state.Unroutable)) ?? new Reading(null, 0);
 
-    /// <summary>May block: an exporter cannot await, and collects on its own thread.</summary>
+    /// <summary>
+    /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
+    /// collects on its own thread.
+    /// </summary>
     [SuppressMessage("Usage", "VSTHRD002", Justification = "An exporter cannot await.")]
     private Reading Current()
     {

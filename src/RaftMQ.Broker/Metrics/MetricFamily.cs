@@ -5,8 +5,8 @@ using System.Globalization;
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>
-/// The values of one instrument, for each combination of attributes. There are few combinations, because clients choose no
-/// attribute. Thread-safe.
+/// The values of one instrument, for each combination of attributes. There are few combinations, because no attribute value comes
+/// from a client. Thread-safe.
 /// </summary>
 internal sealed class MetricFamily(Instrument instrument)
 {
@@ -28,7 +28,10 @@ internal sealed class MetricFamily(Instrument instrument)
         }
     }
 
-    /// <summary>Writes all series. Then clears the series of an observable instrument, because a series may disappear.</summary>
+    /// <summary>
+    /// Writes all series. An observable instrument then forgets its series, so that a series that it no longer reports is not
+    /// written again.
+    /// </summary>
     public void Write(IBufferWriter<byte> output)
     {
         Series[] copies;

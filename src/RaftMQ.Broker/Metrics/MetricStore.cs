@@ -15,7 +15,8 @@ internal sealed class MetricStore : IDisposable
     private readonly MeterListener _listener = new();
     private readonly Lock _writing = new();
 
-    /// <param name="scope">Meters with another scope belong to other nodes of this process.</param>
+    /// <param name="scope">The scope of this node's meters. Meters with another scope belong to other nodes in this process, and
+    /// are ignored.</param>
     public MetricStore(object scope)
     {
         _listener.InstrumentPublished = (instrument, listener) =>

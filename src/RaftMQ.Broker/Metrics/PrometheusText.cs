@@ -7,10 +7,10 @@ namespace RaftMQ.Broker.Metrics;
 /// <summary>The text format of Prometheus, version 0.0.4.</summary>
 internal static class PrometheusText
 {
-    /// <summary>A space, the longest number, and the end of the line.</summary>
+    /// <summary>The maximum size of a line after the name of its series, in bytes: a space, a number and a line break.</summary>
     private const int MaxValueBytes = 32;
 
-    /// <summary>The name that OpenTelemetry's translation to Prometheus gives a metric.</summary>
+    /// <summary>Converts the name of a metric to its name in Prometheus, by the rules of OpenTelemetry.</summary>
     public static string NameOf(string name, string? unit, bool isCounter) =>
         name.Replace('.', '_') + unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" } + (isCounter ? "_total" : "");
 

@@ -9,7 +9,7 @@ namespace RaftMQ.Broker.Metrics;
 /// <summary>Writes the metrics of single queues. They have no instruments, so they cost nothing until requested.</summary>
 internal static class QueueMetrics
 {
-    /// <summary>The response is sent in chunks, because it may have many megabytes.</summary>
+    /// <summary>The size of one chunk of the response. The whole response may have many megabytes.</summary>
     private const int ChunkBytes = 64 * 1024;
 
     public static async Task WriteAsync(
@@ -37,6 +37,7 @@ internal static class QueueMetrics
         await output.WriteAsync(chunk.WrittenMemory, cancellation);
     }
 
+    /// <summary>Writes one sample for each queue, until the chunk is full.</summary>
     /// <returns>The index of the first queue that is not written yet.</returns>
     private static int Fill(
         ArrayBufferWriter<byte> chunk, byte[] begin, MessageMetric.Value value, bool omitsZero,
@@ -56,7 +57,7 @@ internal static class QueueMetrics
 
     private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(MessageTotals source, QueueSelection selection)
     {
-        // The replica's thread only copies. Filtering and formatting there would delay commits.
+        // Only copy the counts on the replica's thread. Filtering and formatting there would delay commits.
         State state = await source.ReadAsync(engine =>
         {
             var all = new List<(QueueName Name, MessageCounts Counts)>(engine.QueueCount);

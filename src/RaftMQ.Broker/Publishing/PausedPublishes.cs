@@ -4,13 +4,22 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Publishing;
 
-/// <summary>One publisher's messages that wait for space, in order. They count against the connection's pause buffer.</summary>
+/// <summary>
+/// The messages of one publisher that wait until the broker has space, in their order. Their memory counts against the
+/// connection's pause buffer.
+/// </summary>
 internal sealed class PausedPublishes : IDisposable
 {
-    /// <summary>The memory of one message's slot in a queue that grows by doubling.</summary>
+    /// <summary>
+    /// The memory that is counted for each message's slot in the queue, in bytes. The queue grows by doubling, so the value
+    /// includes unused slots.
+    /// </summary>
     private const int PlaceBytes = 320;
 
-    /// <summary>The memory of the publisher and its connection, which stay allocated after the client has disconnected.</summary>
+    /// <summary>
+    /// The memory that is counted for the publisher and its connection, in bytes. Paused messages keep both allocated, even after
+    /// the client has disconnected.
+    /// </summary>
     private const int OwnerBytes = 16 * 1024;
 
     private readonly PublishPause _pause;
@@ -24,7 +33,7 @@ internal sealed class PausedPublishes : IDisposable
 
     public int Count => _messages.Count;
 
-    /// <summary>The size of the oldest message in the log.</summary>
+    /// <summary>The size that the oldest message will have in the log, in bytes.</summary>
     public int FirstBytes => _messages.Peek().Publish.Content.EncodedBytes;
 
     /// <summary>The memory that is counted for each message of a list, in bytes.</summary>
@@ -49,7 +58,9 @@ internal sealed class PausedPublishes : IDisposable
         _pause.Count(isCounted ? 0 : (long)bytes * (list.ListCount - skip));
     }
 
-    /// <summary>A request with the oldest messages. They stay paused until <see cref="Remove"/>.</summary>
+    /// <summary>
+    /// Builds a request with the oldest messages. The messages stay paused until <see cref="Remove"/> is called.
+    /// </summary>
     public QueueRequest First(int maxMessages)
     {
         RequestList list = Publisher.Lists.Get();

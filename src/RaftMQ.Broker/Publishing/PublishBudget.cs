@@ -4,16 +4,18 @@ namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
 /// The memory that the publishers of all connections share: a window for messages in flight, and a buffer for paused messages.
-/// The buffer is separate from the memory of the connections, so paused publishers never starve the consumers that can end the
-/// pause. Thread-safe.
+/// The buffer is separate from the memory of the connections. So paused publishers never take memory from the consumers, which
+/// must free space to end the pause. Thread-safe.
 /// </summary>
-/// <param name="maxMessages">The most messages that wait for their result.</param>
-/// <param name="maxBytes">The most bytes of the messages in flight. A single message may be larger.</param>
-/// <param name="maxPausedBytes">Above this many paused bytes, publishers are not read. The virtual hosts share the limit.</param>
+/// <param name="maxMessages">The maximum number of messages in flight: submitted, and still without a result.</param>
+/// <param name="maxBytes">The maximum total size of the messages in flight, in bytes. A single message may be larger.</param>
+/// <param name="maxPausedBytes">The size of the buffer for paused messages, in bytes. While it is full, the node does not read
+/// from publishers. The virtual hosts share the buffer.</param>
 public sealed class PublishBudget(int maxMessages, long maxBytes, long maxPausedBytes)
 {
     /// <summary>
-    /// The window plus its reserve. Messages in flight were read before a pause, so they may exceed the pause limit.
+    /// The maximum size of all messages in flight, in bytes: the window plus its reserve. These messages were read before a pause
+    /// began, so the paused messages may exceed their limit by this amount.
     /// </summary>
     private readonly long _inFlightBytes = maxBytes * 3 / 2;
 
@@ -40,8 +42,12 @@ public sealed class PublishBudget(int maxMessages, long maxBytes, long maxPaused
         }
     }
 
-    /// <summary>Counts paused messages, which are in memory already. A negative amount frees the memory.</summary>
-    /// <returns>False if the other connections already exceed the limit by more than the bytes that can be in flight.</returns>
+    /// <summary>
+    /// Adds the size of paused messages to the used part of the buffer. The size is always added, because the messages are in
+    /// memory already. A negative amount frees memory.
+    /// </summary>
+    /// <returns>False if the buffer overflows: even without this connection, the paused messages exceed their limit by more than
+    /// <see cref="_inFlightBytes"/>.</returns>
     internal bool AddPaused(uint virtualHost, long bytes, long ofConnection)
     {
         lock (_pausedByHost)

@@ -13,13 +13,18 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>When a connection has this many paused bytes, its next publish is not read.</summary>
+    /// <summary>
+    /// The maximum size of one connection's paused messages, in bytes. At this size, the node reads no further publish from the
+    /// connection.
+    /// </summary>
     private const long MaxBytes = 4 * 1024 * 1024;
 
-    /// <summary>The longest backoff between two retries. Each retry is written to the log.</summary>
+    /// <summary>The maximum backoff between two retries. A backoff is needed because each retry is written to the log.</summary>
     private const int MaxBackoffMs = 5_000;
 
-    /// <summary>The memory that must be free before a retry, because the message may go to several queues.</summary>
+    /// <summary>
+    /// The memory that must be free before a retry, in bytes. It is a margin for a message that goes to several queues.
+    /// </summary>
     private const int MemoryMarginBytes = 16 * 1024;
 
     private readonly Lock _gate = new();
@@ -28,18 +33,22 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
 
     public PublishWindow Window => budget.Window;
 
-    /// <summary>The last known <see cref="VirtualHostInfo.Epoch"/>. A stale value costs one more attempt.</summary>
+    /// <summary>
+    /// The last known <see cref="VirtualHostInfo.Epoch"/>. A publish with a stale epoch is refused, and is then retried with the
+    /// current epoch.
+    /// </summary>
     public uint Epoch { get; set; }
 
     /// <summary>
-    /// When a pause last kept the node from reading the client's socket (<see cref="Environment.TickCount64"/>).
+    /// The last time at which the node did not read the client's socket because of a pause, on the clock of
+    /// <see cref="Environment.TickCount64"/>.
     /// </summary>
     public long LastUnreadMs { get; private set; }
 
     /// <summary>Whether the node ran out of memory for paused messages. The paused messages are then dropped.</summary>
     public bool HasOverflowed { get; private set; }
 
-    /// <summary>Whether the next publish must wait in the socket.</summary>
+    /// <summary>Whether the pause buffer is full. The node then does not read the next publish from the socket.</summary>
     public bool IsBufferFull => Volatile.Read(ref _bytes) >= MaxBytes || budget.IsPauseBufferFull(session.VirtualHost.Id);
 
     /// <summary>The resource that the broker lacks, if the publisher must pause; otherwise null.</summary>
@@ -67,7 +76,8 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     }
 
     /// <summary>
-    /// Notifies the client of the pause, unless it is blocked already. Pair each call with <see cref="Unblock"/>.
+    /// Tells the client that its publishes are paused, unless it has been told already. Pair each call with
+    /// <see cref="Unblock"/>.
     /// </summary>
     public void Block(string shortage)
     {
@@ -91,8 +101,11 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         }
     }
 
-    /// <summary>Waits for a task without reading from the client, for one <see cref="Tick"/> at most.</summary>
-    /// <returns>False if the client has disconnected. The reader must then stop waiting, so that the consumers end.</returns>
+    /// <summary>
+    /// Waits for a task, for one <see cref="Tick"/> at most. Records that the node did not read from the client meanwhile.
+    /// </summary>
+    /// <returns>False if the client has disconnected. The connection's reader must then stop waiting, so that it can end the
+    /// client's consumers.</returns>
     public async ValueTask<bool> WaitUnreadAsync(Task task)
     {
         if (session.Client.IsDisconnected)
@@ -106,7 +119,9 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         return true;
     }
 
-    /// <summary>Whether a retry may succeed, judged by this node's state. A retry that fails wastes space in the log.</summary>
+    /// <summary>
+    /// Whether this node's state shows enough space for a retry. The check avoids failing retries, which waste space in the log.
+    /// </summary>
     public async ValueTask<bool> MayHaveSpaceAsync(long bytes)
     {
         uint host = session.VirtualHost.Id;
@@ -123,7 +138,9 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         return read.Value.HasSpace || read.Outcome == RequestOutcome.Stopping;
     }
 
-    /// <summary>Retries a transaction until the broker has space for it. The client is not read meanwhile.</summary>
+    /// <summary>
+    /// Submits a transaction, and retries it until the broker has space. The node does not read from the client meanwhile.
+    /// </summary>
     /// <param name="submit">Makes one attempt.</param>
     /// <param name="bytes">The size of the messages of the transaction.</param>
     /// <exception cref="OperationCanceledException">The client has disconnected. Nothing was committed.</exception>

@@ -3,12 +3,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// Limits the messages in flight of all connections. Backpressure: a client that sends too fast is read more slowly, and no
-/// message is refused. The messages of a throttled client stay in the window for a long time. So a connection with nothing in
-/// flight may bypass the waiting connections through a small reserve, of which each virtual host gets a part.
+/// Limits the messages in flight of all connections. This is backpressure: the node reads more slowly from a client that sends
+/// too fast, and refuses no message. The messages of a throttled client can occupy the window for a long time. So there is a
+/// small reserve in addition to the window. A connection with nothing in flight may use the reserve to overtake the waiting
+/// connections. Each virtual host gets only a part of the reserve.
 /// </summary>
-/// <param name="maxCount">The most messages, without the reserve.</param>
-/// <param name="maxBytes">The most bytes, but a single message may be larger. The reserve is half this size.</param>
+/// <param name="maxCount">The maximum number of messages in the window. The reserve is not counted.</param>
+/// <param name="maxBytes">The size of the window, in bytes. A single message may be larger. The reserve is half this
+/// size.</param>
 internal sealed class PublishWindow(int maxCount, long maxBytes)
 {
     private readonly Lock _gate = new();
@@ -20,7 +22,7 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
     private long _bytes;
     private long _reserved;
 
-    /// <summary>Waits until a list has space in the window. Clients are served in turn.</summary>
+    /// <summary>Waits until the window has space for a list of messages. Clients are served in turn.</summary>
     public ValueTask EnterAsync(RequestClient client, int count, int bytes)
     {
         lock (_gate)
@@ -65,7 +67,8 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
                 WakeFirst(first.Sender);
             }
 
-            // Senders that found the reserve full come first. Other senders use the reserve only when their own messages leave.
+            // If space in the reserve was freed, offer it first to the senders that found the reserve full. Any other sender
+            // tries the reserve only when one of its own lists leaves.
             for (int i = hasOvertaken ? _turnedAway.Count : 0; i > 0; i--)
             {
                 Sender other = _turnedAway.Dequeue();
@@ -145,10 +148,12 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
 
         public int InFlight { get; set; }
 
-        /// <summary>Whether the sender found the reserve full, and also waits for space there.</summary>
+        /// <summary>
+        /// Whether the sender found the reserve full. It then waits for space in either the window or the reserve.
+        /// </summary>
         public bool IsTurnedAway { get; set; }
 
-        /// <summary>The sender's list in the reserve, if any.</summary>
+        /// <summary>The size of the sender's list that is in the reserve; null if there is none.</summary>
         public (int Count, int Bytes)? Overtaking { get; set; }
 
         public Queue<LinkedListNode<Waiter>> Waiting { get; } = new();

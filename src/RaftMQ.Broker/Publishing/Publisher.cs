@@ -16,7 +16,7 @@ namespace RaftMQ.Broker.Publishing;
 /// </summary>
 public sealed class Publisher
 {
-    /// <summary>The maximum size of a list. A larger message is sent alone.</summary>
+    /// <summary>The maximum size of a list, in bytes. A larger message is sent alone.</summary>
     internal const int MaxListBytes = 32 * 1024;
 
     private const int MaxListMessages = 256;
@@ -37,7 +37,8 @@ public sealed class Publisher
     /// </summary>
     private volatile bool _isCatchingUp;
 
-    // Counts of messages. The reader writes the first count, and the background loop the second.
+    // The numbers of messages that were added, and that were reported. The connection's reader writes the first number, and the
+    // background loop writes the second.
     private volatile int _added;
     private volatile int _reported;
 
@@ -53,11 +54,14 @@ public sealed class Publisher
     /// <summary>Backpressure: whether the next message must stay in the socket until <see cref="WaitAsync"/> completes.</summary>
     public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
 
-    /// <summary>Pooled, because a list keeps up to 128 KiB, and a node has many more publishers than lists in use.</summary>
+    /// <summary>
+    /// The pool of lists. A list keeps up to 128 KiB, and only a few of a node's publishers need a list at the same time.
+    /// </summary>
     internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
 
     /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
-    /// <returns>Completes when there is space for more messages. The message's memory must stay valid until then.</returns>
+    /// <returns>A task that completes when there is space for more messages. The caller must keep the message's memory valid
+    /// until then.</returns>
     /// <inheritdoc cref="BrokerSession.CheckPublishAsync" path="/exception"/>
     public ValueTask PublishAsync(in NewMessage message)
     {
@@ -93,7 +97,7 @@ public sealed class Publisher
 
         while (MustWait && await _pause.WaitUnreadAsync(IsIdle ? Task.Delay(PublishPause.Tick) : WhenReportedAsync()))
         {
-            // Each round waits one tick at most.
+            // The loop condition does the waiting, for one tick at most each time.
         }
 
         if (isFull)
@@ -155,7 +159,7 @@ public sealed class Publisher
     {
         if (list.Chain!.IsBroken)
         {
-            // The list must wait behind the paused messages.
+            // A broken chain means that earlier messages are paused. This list must wait behind them.
             _pause.Count((long)PausedPublishes.BytesOfEach(list) * list.ListCount);
             _pending.Writer.TryWrite(new PendingList(list, default, IsSubmitted: false));
             return;
@@ -168,7 +172,10 @@ public sealed class Publisher
     private PendingList Submit(in QueueRequest list) =>
         new(list, _session.Node.SubmitAsync(list, null, CancellationToken.None), IsSubmitted: true);
 
-    /// <summary>Call <see cref="SendAsync"/> first: a message that is collected but not submitted never gets a result.</summary>
+    /// <summary>
+    /// Completes when the listener has the results of all messages. The caller must call <see cref="SendAsync"/> first, because a
+    /// message that is collected but not submitted never gets a result.
+    /// </summary>
     private Task WhenReportedAsync()
     {
         lock (_gate)
@@ -217,7 +224,8 @@ public sealed class Publisher
     }
 
     /// <summary>Retries the paused messages, one list at a time. Later messages are paused behind them.</summary>
-    /// <param name="shortage">What the broker lacks; null if the messages were paused only because of a stale epoch.</param>
+    /// <param name="shortage">The resource that the broker lacks; null if the messages were paused only because of a stale
+    /// epoch.</param>
     private async Task RetryAsync(PausedPublishes paused, string? shortage)
     {
         (int maxMessages, int backoffMs, bool isBlocked) = (shortage is null ? MaxListMessages : 1, 0, false);
@@ -245,8 +253,9 @@ public sealed class Publisher
             _isCatchingUp &= paused.Count > 0;
             OnReported(done);
 
-            // A refused message wastes space in the log. So a retry has at most twice as many messages as were last stored.
-            // A stale epoch means that another publisher has just found no space.
+            // A refused message wastes space in the log, so retries start small. The next retry has at most twice as many
+            // messages as this attempt has stored. Also wait after a stale epoch: it means that another publisher has just found
+            // no space.
             mustWait = done < list.ListCount;
             maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, MaxListMessages);
             bool wasInVain = done == 0 && result.Outcome == RequestOutcome.Replied;
@@ -266,6 +275,7 @@ public sealed class Publisher
         }
     }
 
+    /// <summary>Waits for the backoff, and then until the broker may have space for the oldest paused message.</summary>
     /// <returns>False if the messages must be dropped.</returns>
     private async ValueTask<bool> WaitForSpaceAsync(PausedPublishes paused, int atLeastMs)
     {
@@ -282,11 +292,14 @@ public sealed class Publisher
         return true;
     }
 
-    /// <summary>Pauses the later lists, and frees their space in the window. Their chain is broken, so none was stored.</summary>
-    /// <returns>Whether there is something to publish.</returns>
+    /// <summary>
+    /// Adds the lists that followed the paused messages to <paramref name="paused"/>, and frees their space in the window. None
+    /// of these lists was stored, because they belong to the same broken <see cref="PublishChain"/>.
+    /// </summary>
+    /// <returns>Whether there are paused messages, and they should still be retried.</returns>
     private async ValueTask<bool> JoinAsync(PausedPublishes paused)
     {
-        // After the last paused message, the next list may belong to a new chain.
+        // If no message is paused any more, leave a submitted list alone: it may belong to a new chain, and so may be stored.
         while (_pending.Reader.TryPeek(out PendingList? next) && (paused.Count > 0 || !next.IsSubmitted))
         {
             _pending.Reader.TryRead(out _);
@@ -326,7 +339,9 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>Reports the messages of a list, up to the first message that must be retried.</summary>
+    /// <summary>
+    /// Reports the results of a list's messages to the listener. Stops before the first message that must be retried.
+    /// </summary>
     /// <returns>How many messages were reported.</returns>
     private int Report(in QueueRequest list, in OperationResult result, bool isRetry, out string? shortage)
     {
@@ -337,7 +352,7 @@ public sealed class Publisher
             return list.ListCount;
         }
 
-        // Only a list with a refused message is decoded again.
+        // Some message was not stored. Only in this case is the list decoded again, to report each message by itself.
         int place = 0;
         foreach (Request request in RequestList.Read(list.Encoded))
         {
@@ -378,7 +393,10 @@ public sealed class Publisher
         }
     }
 
-    /// <summary>A class, not a struct: each publisher's channel has room for 32 lists, which needed 9 KiB as structs.</summary>
+    /// <summary>
+    /// A list whose results are not reported yet. It is a class to save memory: each publisher's channel has room for 32 lists,
+    /// which needed 9 KiB as structs.
+    /// </summary>
     /// <param name="IsSubmitted">False if the list arrived during a pause. The list then has no result.</param>
     private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);
 }
@@ -389,21 +407,21 @@ public interface IPublishListener
     /// <summary>Whether the client can no longer receive results. The publisher then drops its paused messages.</summary>
     bool IsClosing { get; }
 
-    /// <summary>The next messages are on the disks of a majority.</summary>
+    /// <summary>Called when the next <paramref name="count"/> messages are on the disks of a majority.</summary>
     void OnStored(int count);
 
-    /// <summary>The next message was mandatory, and matched no queue.</summary>
+    /// <summary>Called when the next message was mandatory, and matched no queue.</summary>
     void OnUnroutable(in MessageContent message);
 
     /// <summary>
-    /// The next message was refused, or its outcome is unknown. After <see cref="Refusal.QueueFull"/>, other queues may have
-    /// stored the message.
+    /// Called when the next message was refused, or its outcome is unknown. After <see cref="Refusal.QueueFull"/>, other queues
+    /// may have stored the message.
     /// </summary>
     void OnRefused(in MessageContent message, Problem problem);
 
-    /// <summary>Paused messages were dropped. They get no result.</summary>
+    /// <summary>Called when paused messages were dropped. These messages get no result.</summary>
     void OnDropped();
 
-    /// <summary>No further result is ready, so the listener should send the results that it has buffered.</summary>
+    /// <summary>Sends the results that the listener has buffered. Called when no further result is ready.</summary>
     void Flush();
 }

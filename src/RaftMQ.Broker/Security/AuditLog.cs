@@ -22,7 +22,10 @@ public sealed partial class AuditLog
     private readonly ILogger _logger;
     private readonly IQueueService _queues;
 
-    /// <summary>Two rate limits, so that a flood of unknown user names does not hide attacks on existing users.</summary>
+    /// <summary>
+    /// The rate limit for refusals of unknown users. Existing users have a separate limit, so that a flood of unknown user names
+    /// does not hide attacks on them.
+    /// </summary>
     private readonly LogLimiter _ofStrangers;
     private readonly LogLimiter _ofUsers;
 
@@ -39,7 +42,9 @@ public sealed partial class AuditLog
     internal void Record(Caller caller, string action, string target, string outcome) =>
         Write(caller, action, target, "", outcome);
 
-    /// <summary>Records a refusal. Rate limit: 20 a second. The next logged line counts the omitted refusals.</summary>
+    /// <summary>
+    /// Records a refusal. At most 20 refusals a second are logged. The next logged line says how many were omitted.
+    /// </summary>
     /// <param name="user">The user that the client names; null for none.</param>
     public void RecordRefusal(string? user, IPAddress address, Problem problem)
     {
@@ -87,10 +92,12 @@ public sealed partial class AuditLog
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }
 
-    /// <summary>For example <c>declare-queue</c>.</summary>
+    /// <summary>The name of an enum value in kebab-case, for example <c>declare-queue</c>.</summary>
     private static string KebabCase(Enum value) => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
 
-    /// <summary>Prevents log injection: clients choose these texts.</summary>
+    /// <summary>
+    /// Truncates a text and replaces its control characters. This prevents log injection, because clients choose the text.
+    /// </summary>
     private static string OneLine(string text) =>
         string.Concat(text.Take(LongestText).Select(character => char.IsControl(character) ? '?' : character));
 

@@ -37,7 +37,7 @@ public sealed class Caller
     /// <summary>See <see cref="User.Tags"/>. The guest has no tags.</summary>
     public string? Tags => Login.IsBuiltIn ? null : _access.Accounts.Latest.FindUser(Login.User)?.Tags;
 
-    /// <summary>Changes whenever a user, a permission or a token changes.</summary>
+    /// <summary>A number that changes whenever a user, a permission or a token changes.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 
     private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
@@ -45,8 +45,8 @@ public sealed class Caller
         : null;
 
     /// <summary>
-    /// The idempotency key as the cluster stores it. Keys are scoped to the user, because a key gives access to the result of its
-    /// request.
+    /// The idempotency key as the cluster stores it: a hash of the user name and the client's key. Anyone who repeats a key gets
+    /// the result of the first request, so users must not share keys. The guest's keys are stored unchanged.
     /// </summary>
     /// <param name="key">The key that the client has sent.</param>
     public byte[] KeyOf(byte[] key) =>
@@ -60,7 +60,8 @@ public sealed class Caller
     internal QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
 
     /// <summary>
-    /// Whether the client may publish with this <c>user_id</c>: its own name, or any name with the tag <c>impersonator</c>.
+    /// Whether the client may publish with this <c>user_id</c>. Every user may use its own name. A user with the tag
+    /// <c>impersonator</c> may use any name.
     /// </summary>
     public bool MayPublishAs(string user) => user == Login.User || Tags?.Split(',').Contains(UserRules.Impersonator) == true;
 

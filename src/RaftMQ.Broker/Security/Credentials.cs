@@ -2,7 +2,7 @@ using System.Net;
 
 namespace RaftMQ.Broker.Security;
 
-/// <summary>What a client presents to log in. Empty credentials mean the guest.</summary>
+/// <summary>The credentials that a client presents to log in. A client with empty credentials logs in as the guest.</summary>
 /// <param name="address">The address of the client; null for a client in this process.</param>
 public readonly struct Credentials(IPAddress? address)
 {
@@ -20,8 +20,9 @@ public readonly struct Credentials(IPAddress? address)
     public CertificateLogin? Certificate { get; init; }
 
     /// <summary>
-    /// Whether the client addresses this node by a host name that somebody else may own. A web page can point its own name at the
-    /// loopback address (DNS rebinding), and a proxy forwards foreign host names.
+    /// Whether the client addresses this node by a host name that somebody else may own. Such a request may not be local even if
+    /// it comes from the loopback address: a web page can point its own name at that address (DNS rebinding), and a proxy
+    /// forwards requests of other machines.
     /// </summary>
     public bool NamesForeignHost { get; init; }
 

@@ -6,9 +6,9 @@ using RaftMQ.Node.Connections;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Rate-limits password guessing. Counts the failed logins of each minute by address, by user, and by pair of address and user. A
-/// pair that has logged in before is blocked only by its own failures, so an attacker at another address cannot lock the user
-/// out.
+/// Rate-limits password guessing. Counts the failed logins of each minute by address, by user, and by pair of address and user.
+/// If a user has logged in from an address before, only the failures of that pair can block the user there. So an attacker at
+/// another address cannot lock the user out.
 /// </summary>
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
@@ -18,14 +18,16 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
-    /// <summary>The open guesses: how many passwords are being verified now. The keys are the same as for failures.</summary>
+    /// <summary>
+    /// The number of password verifications ("guesses") that are in progress, by the same keys as the failures.
+    /// </summary>
     private readonly Dictionary<(IPAddress? Address, string? User), int> _open = [];
 
-    /// <summary>Completes when the next open guess ends; null if no guess is open.</summary>
+    /// <summary>Completes when the next password verification ends; null if none is in progress.</summary>
     private volatile TaskCompletionSource? _guessEnded;
     private volatile bool _hasFailures;
 
-    /// <summary>Refuses a login that is blocked now.</summary>
+    /// <summary>Throws if logins from this address or of this user are blocked now.</summary>
     /// <param name="user">The user that the client names; null for none.</param>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public void RequireNotBlocked(IPAddress address, string? user)
@@ -52,9 +54,9 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     }
 
     /// <summary>
-    /// Waits while the open guesses would reach a limit if they all failed. A cached password is accepted without hashing, so a
-    /// client could otherwise try many passwords before the first failure is counted. Threads that pass this check at the same
-    /// moment can each try one extra password against the cache.
+    /// Waits as long as the password verifications in progress would reach a limit if they all failed. Without this wait, a
+    /// client could try many passwords before its first failure is counted, because the check against the password cache is fast.
+    /// Threads that pass this check at the same moment can each try one extra password against the cache.
     /// </summary>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public async ValueTask WaitForOpenGuessesAsync(IPAddress address, string user, CancellationToken cancellation)
@@ -76,8 +78,9 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    /// <summary>Opens a guess: the node begins to verify a password.</summary>
-    /// <returns>False if other guesses have begun since the wait. The caller must then wait again.</returns>
+    /// <summary>Records that the node begins to verify a password. Call <see cref="EndGuess"/> afterwards.</summary>
+    /// <returns>False if too many other verifications have begun since <see cref="WaitForOpenGuessesAsync"/>. The caller must
+    /// then wait again.</returns>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public bool TryBeginGuess(IPAddress address, string user)
     {
@@ -94,7 +97,10 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    /// <summary>Closes a guess after the verification. If the password was wrong, record the failure first.</summary>
+    /// <summary>
+    /// Records that the verification of a password has ended, and wakes the waiting logins. If the password was wrong, the caller
+    /// must call <see cref="RecordFailure"/> first.
+    /// </summary>
     public void EndGuess(IPAddress address, string user)
     {
         lock (_gate)

@@ -7,8 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// This node's copy of the users. A permitted request needs no message between nodes. Before a refusal, the node reads the users
-/// from the cluster, so a new permission works at once on all nodes.
+/// This node's copy of the users. If the copy permits a request, the node asks no other node. If the copy would refuse a request,
+/// the node first reads the users from the cluster. So a new permission works at once on all nodes.
 /// </summary>
 /// <param name="adminPasswordHash">See <see cref="AccessOptions.AdminPasswordHash"/>.</param>
 /// <param name="audit">Records the creation of the first administrator.</param>
@@ -80,7 +80,7 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
             return result.Value!;
         }
 
-        // The request of the client has not begun, so its outcome is never unknown.
+        // Only this read has timed out. The client's own request has not begun, so do not report an unknown outcome.
         Problem problem = result.Outcome == RequestOutcome.OutcomeUnknown ? Outcomes.NoLeader(status)
             : Outcomes.ProblemOf(new OperationResult(result.Outcome, result.Leader) { Limit = result.Limit }, "", status)!;
         throw new ProblemException(problem with { IsOfAccessCheck = true });

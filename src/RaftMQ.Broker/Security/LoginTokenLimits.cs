@@ -6,7 +6,9 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Limits how often a user creates and revokes <see cref="LoginTokens"/>.</summary>
 internal sealed class LoginTokenLimits(TimeProvider clock)
 {
-    /// <summary>Each login writes to the Raft log and to the audit log.</summary>
+    /// <summary>
+    /// The maximum number of logins of one user in a minute. Each login writes to the Raft log and to the audit log.
+    /// </summary>
     private const int MaxPerMinute = 20;
 
     private const int MaxWaiting = 4;
@@ -26,6 +28,7 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
             : throw new ProblemException(new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
     }
 
+    /// <summary>Counts a login against the user's rate limit.</summary>
     /// <exception cref="ProblemException">The user logs in too often.</exception>
     public void CountLogin(string user)
     {

@@ -8,7 +8,7 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Tokens that users get in exchange for their password, so that a browser need not keep it (decision 25).</summary>
 internal sealed class LoginTokens(MessageBroker access)
 {
-    /// <summary>Every user can create login tokens, and must not be able to fill the token table.</summary>
+    /// <summary>The maximum number of login tokens of one user. Without a limit, any user could fill the token table.</summary>
     private const int MaxPerUser = 10;
 
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(12);
@@ -25,7 +25,8 @@ internal sealed class LoginTokens(MessageBroker access)
             return null;
         }
 
-        // One login at a time, and old tokens are revoked first. So concurrent requests cannot exceed the limit.
+        // The logins of a user run one at a time, and each revokes old tokens first. So concurrent logins cannot exceed the
+        // limit.
         using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.Accounts.ReadAsync(cancellation);
         _limits.CountLogin(user);
@@ -47,7 +48,7 @@ internal sealed class LoginTokens(MessageBroker access)
     {
         if (caller.Login.TokenId is { } id && TokenText.IsOfLogin(id))
         {
-            // Otherwise thousands of requests could revoke one token at the same time.
+            // Take turns, or thousands of concurrent requests could each submit the deletion of the same token.
             using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(caller.Login.User, cancellation);
             await SubmitAsync(caller, new DeleteToken(id), cancellation);
         }

@@ -63,8 +63,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     }
 
     /// <summary>
-    /// Verifies a password in the same way for known and unknown names. Continues if the client disconnects: the delay has
-    /// already told the client that the guess missed the cache, so a wrong password must be counted.
+    /// Verifies a password that did not match the cache. Known and unknown user names are treated in the same way. The method
+    /// continues if the client disconnects, because a wrong password must always be counted: the delay alone has told the client
+    /// that the password did not match the cache.
     /// </summary>
     private async Task<User> VerifyGuessAsync(Credentials shown, string name, string password, bool isKnownAsWrong)
     {

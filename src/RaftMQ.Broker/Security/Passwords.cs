@@ -13,13 +13,19 @@ namespace RaftMQ.Broker.Security;
 /// <param name="iterations">See <see cref="AccessOptions.PasswordIterations"/>.</param>
 internal sealed class Passwords(int iterations)
 {
-    /// <summary>The queue has no limit of its own: the limits of connections and of failed logins bound its length.</summary>
+    /// <summary>
+    /// Allows one hash computation at a time. Its queue needs no limit, because the limits of connections and of failed logins
+    /// bound its length.
+    /// </summary>
     private static readonly ConcurrencyLimiter _turn = new(new() { PermitLimit = 1, QueueLimit = int.MaxValue });
 
     private readonly string _nothing = PasswordHash.OfNothing(iterations);
     private readonly byte[] _salt = RandomNumberGenerator.GetBytes(SHA256.HashSizeInBytes);
 
-    /// <summary>Caches a fast hash of the password for each stored hash. An entry is evicted with its stored hash.</summary>
+    /// <summary>
+    /// The cache of verified passwords: maps a stored hash to a fast hash of the password. An entry is evicted when its stored
+    /// hash is garbage-collected.
+    /// </summary>
     private readonly ConditionalWeakTable<string, byte[]> _verified = [];
 
     /// <summary>Whether a password equals the user's cached password; null if no password is cached.</summary>

@@ -6,8 +6,9 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// Resolves queue ids to names, for permission checks. A receipt contains the queue id, and a client could forge the id of
-/// another queue. Ids wrap around after 2³² queues, which takes hours at least, so a name can be cached for a few minutes.
+/// Resolves queue ids to names, for permission checks. A receipt contains a queue id, which a client could replace by the id of
+/// another queue. So the permission is checked for the queue that has this id. Names are cached for a few minutes. This is safe,
+/// because an id is reused only after 2³² queues were created, which takes hours at least.
 /// </summary>
 internal sealed class QueueIds(KnownAccounts accounts)
 {
@@ -17,7 +18,9 @@ internal sealed class QueueIds(KnownAccounts accounts)
     private readonly ConcurrentDictionary<uint, QueueName> _kept = [];
     private long _clearedMs;
 
-    /// <summary>Resolves the names of the queues that an operation settles. A deleted queue resolves to null.</summary>
+    /// <summary>
+    /// Resolves the names of the queues in which an operation settles messages. A deleted queue resolves to null.
+    /// </summary>
     /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<Func<uint, QueueName?>> FindAsync(IOperation operation, CancellationToken cancellation)
     {
@@ -54,7 +57,7 @@ internal sealed class QueueIds(KnownAccounts accounts)
             state => (ids.ToDictionary(id => id, state.NameOf), state.NextQueueId), cancellation);
         if (ids.Any(id => id >= next && names[id] is null))
         {
-            // Somebody else could create this queue before the request is executed.
+            // No queue has had this id yet. Refuse it: another user's new queue could get the id before the request is executed.
             throw new ProblemException(new Problem(Reason.BadReceipt, "its queue has never existed"));
         }
 

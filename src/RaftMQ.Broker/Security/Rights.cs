@@ -14,10 +14,10 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
     private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Caches compiled patterns. An entry is evicted when its pattern leaves the state.</summary>
+    /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
     private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
 
-    /// <summary>The names of the queues that the checked operation settles; see <see cref="QueueIds"/>.</summary>
+    /// <summary>Resolves the id of a queue in which the checked operation settles messages; see <see cref="QueueIds"/>.</summary>
     public Func<uint, QueueName?>? SettledQueues { get; init; }
 
     public bool MayPublishWithQueuePermission => Accounts.FindUser(User)?.Tags is null;

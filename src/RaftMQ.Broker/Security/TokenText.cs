@@ -6,8 +6,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Broker.Security;
 
 /// <summary>
-/// The text of a token, as a client sends it: <c>rmq_</c>, the id, <c>_</c> and the secret. The secret has 256 random bits, so a
-/// fast hash is enough.
+/// The text of a token, as a client sends it: <c>rmq_</c>, the id, <c>_</c> and the secret. The cluster stores a SHA-256 hash of
+/// the text. A slow password hash is not needed, because the secret has 256 random bits.
 /// </summary>
 public static class TokenText
 {

@@ -10,18 +10,20 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-// Members, leader, limits and backups. If "forward" is true, a follower forwards a change to the leader; otherwise the reply
-// names the leader.
+// Methods for the members, the leader, the limits and backups. If "forward" is true, a follower forwards a change to the leader;
+// otherwise the reply names the leader.
 public sealed partial class BrokerSession
 {
-    /// <summary>The longest wait for the node's status to show a change, in steps of a millisecond.</summary>
+    /// <summary>
+    /// The maximum number of times that the node's status is polled for a change. Polls are a millisecond apart.
+    /// </summary>
     private const int MaxStatusPolls = 1_000;
 
     private const int ExampleClientPort = 8080;
     private const int ExamplePeerPort = 7001;
 
     /// <summary>Transfers leadership. Needs the role operator.</summary>
-    /// <param name="node">Null for the node with the most complete log.</param>
+    /// <param name="node">The id of the next leader; null for the node with the most complete log.</param>
     public Task<ChangeReply> TransferLeadershipAsync(uint? node, bool forward) =>
         ChangeClusterAsync(UserRole.Operator, new LeadershipTransfer(node is { } id ? new NodeId(id) : null), forward);
 
@@ -36,7 +38,8 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>
-    /// Changes the addresses of a member. Needs the role admin, because commands send their credentials to these addresses.
+    /// Changes the addresses of a member. Needs the role admin, because <c>raftmq</c> commands will send their credentials to the
+    /// new addresses.
     /// </summary>
     public Task<ChangeReply> MoveMemberAsync(uint node, string client, string peer, bool forward)
     {
@@ -48,11 +51,11 @@ public sealed partial class BrokerSession
     public Task<ChangeReply> RemoveMemberAsync(uint node, bool forward) =>
         ChangeClusterAsync(UserRole.Admin, new MemberRemoval(new NodeId(node)), forward);
 
-    /// <summary>The limits in force, as far as this node has applied the log. Never waits.</summary>
+    /// <summary>The current limits of the cluster, from the log entries that this node has applied. Never waits.</summary>
     public EngineLimits GetClusterLimits() => Node.Status.Limits ?? throw new ProblemException(Outcomes.NoLeader(Node.Status));
 
     /// <summary>Changes some limits of the cluster.</summary>
-    /// <returns>All limits in force afterwards.</returns>
+    /// <returns>All limits after the change.</returns>
     public async Task<EngineLimits> ChangeClusterLimitsAsync(IEnumerable<(EngineLimit Limit, long Value)> values)
     {
         var changes = new LimitChanges();
@@ -70,7 +73,7 @@ public sealed partial class BrokerSession
 
         await ExecuteAsync(new ChangeLimits(changes), "");
 
-        // The node publishes its status a moment after it replies to the request.
+        // Wait until the node's status shows the new limits. The node updates its status a moment after it replies.
         for (int polls = 0; Node.Status.AppliedIndex.Value < LastIndex && polls < MaxStatusPolls; polls++)
         {
             await Task.Delay(1, Aborted);

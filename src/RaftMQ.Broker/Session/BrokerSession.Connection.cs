@@ -12,7 +12,7 @@ namespace RaftMQ.Broker;
 // The lifecycle of a client that stays connected: OpenAsync, EndAsync, Close.
 public sealed partial class BrokerSession
 {
-    /// <summary>The largest declaration or binding that may use the reserve of a disk.</summary>
+    /// <summary>The maximum size of a declaration or binding that may use the reserved space of a full disk, in bytes.</summary>
     private const int SmallDeclarationBytes = 1_024;
     private const int SmallBindingParts = 10;
 
@@ -23,8 +23,8 @@ public sealed partial class BrokerSession
     private Timer? _loginWatch;
 
     /// <summary>
-    /// Whether the node has been cut off since <see cref="CloseWhenCutOff"/>. Other clients may have received this client's
-    /// messages by now. Becomes true before the connection is closed.
+    /// Whether the node has been cut off from the leader since <see cref="CloseWhenCutOff"/> was called. If so, other clients may
+    /// already have received this client's unsettled messages. Becomes true before the connection is closed.
     /// </summary>
     public bool IsCutOff => _period is { HasEnded: true };
 
@@ -54,14 +54,20 @@ public sealed partial class BrokerSession
         _loginWatch = new Timer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
-    /// <summary>Closes the connection at the end of the current <see cref="ServingPeriod"/> (docs/decisions/0031).</summary>
+    /// <summary>
+    /// Registers a callback that closes the connection when this node is cut off, which ends the current
+    /// <see cref="ServingPeriod"/> (docs/decisions/0031).
+    /// </summary>
     public CancellationTokenRegistration CloseWhenCutOff()
     {
         _period = _broker.Serving!;
         return _period.Ended.Register(() => Client.Close(SessionEnd.CutOff));
     }
 
-    /// <summary>Replaces an expiring token. A login that does not expire accepts any secret, as in RabbitMQ.</summary>
+    /// <summary>
+    /// Replaces an expiring token with a new token. For the guest and for a password login, which do not expire, any secret is
+    /// accepted and ignored, as in RabbitMQ.
+    /// </summary>
     /// <returns>False if the secret belongs to another user. The login stays unchanged then.</returns>
     public async Task<bool> RenewLoginAsync(string secret)
     {
@@ -94,7 +100,8 @@ public sealed partial class BrokerSession
     public Task EndAsync(bool isLost) => ExecuteWithRetryAsync(new EndSession(Id, isLost));
 
     /// <summary>
-    /// Stops watching the login, and frees the ids. Must be the last call on the session, and be made only once.
+    /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the
+    /// last call on the session.
     /// </summary>
     public void Close()
     {
@@ -121,7 +128,8 @@ public sealed partial class BrokerSession
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
 
     /// <summary>
-    /// Lets a small declaration use the disk reserve: only consumers can free a full disk, and they declare first.
+    /// Lets a small declaration or binding use the reserved space of a full disk. Only consumers can free a full disk, and a
+    /// client usually declares its queue before it consumes.
     /// </summary>
     private QueueRequest AllowSmallDeclaration<T>(in T operation, in QueueRequest request)
         where T : IOperation =>
@@ -160,7 +168,10 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>Reads the state to be sure, because the node's status may not show a new virtual host yet.</summary>
+    /// <summary>
+    /// Closes the connection if the node's state confirms that the virtual host is deleted. The node's status alone is not
+    /// enough, because it may not show a new virtual host yet.
+    /// </summary>
     private async Task CloseIfVirtualHostIsDeletedAsync()
     {
         VirtualHostInfo host = VirtualHost;
@@ -188,11 +199,11 @@ public interface IConnectedClient : IClientConnection
     /// <summary>Logs an internal error, and closes the connection.</summary>
     void Fail(Exception error);
 
-    /// <summary>The client's publishes are paused until <see cref="OnUnblocked"/>.</summary>
-    /// <param name="shortage">What the broker lacks, for example <c>disk</c>.</param>
+    /// <summary>Called when the client's publishes are paused. They stay paused until <see cref="OnUnblocked"/>.</summary>
+    /// <param name="shortage">The resource that the broker lacks, for example <c>disk</c>.</param>
     void OnBlocked(string shortage);
 
-    /// <summary>No publish of the client is paused any more.</summary>
+    /// <summary>Called when no publish of the client is paused any more.</summary>
     void OnUnblocked();
 
     /// <summary>
@@ -204,10 +215,12 @@ public interface IConnectedClient : IClientConnection
 /// <summary>Why a session closes its connection.</summary>
 public enum SessionEnd
 {
-    /// <summary>The cluster has declared this node dead, or the node has missed entries. The consumers no longer exist.</summary>
+    /// <summary>
+    /// The cluster has declared this node dead, or the node has missed log entries. The session's consumers no longer exist.
+    /// </summary>
     Lost,
 
-    /// <summary>No leader has confirmed this node in time.</summary>
+    /// <summary>The node is cut off: no leader has confirmed in time that it hears this node.</summary>
     CutOff,
 
     /// <summary>The user was removed or has lost access to the virtual host, or the token or certificate has expired.</summary>

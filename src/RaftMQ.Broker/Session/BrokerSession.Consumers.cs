@@ -17,11 +17,15 @@ public sealed partial class BrokerSession
 {
     private const int ReplyNameBytes = 12;
 
-    /// <summary>Only the reader of the connection uses this set.</summary>
+    /// <summary>
+    /// The ids that are reserved for this session's consumers. Only the reader of the connection uses this set.
+    /// </summary>
     private HashSet<uint>? _consumerIds;
     private LeavingDeadLetters? _deadLetters;
 
-    /// <summary>Identifies the user whose share of the limits the consumers count against.</summary>
+    /// <summary>
+    /// Identifies the session's user in requests. The session's consumers count against that user's share of the limits.
+    /// </summary>
     internal ulong UserTag => User.TagOf(Caller.Login.User);
 
     internal LeavingDeadLetters DeadLetters => _deadLetters!;
@@ -34,7 +38,8 @@ public sealed partial class BrokerSession
 
     /// <summary>Receives one message without waiting. The client holds the message until the message is settled.</summary>
     /// <param name="autoAck">Whether the protocol settles the message at once.</param>
-    /// <param name="send">Called with the message and the number of messages still ready. Must copy what it keeps.</param>
+    /// <param name="send">Called with the message and the number of messages that are still ready. Must copy any data that it
+    /// keeps after it returns.</param>
     /// <returns>False if the queue has no ready message.</returns>
     public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<ReceivedMessage, uint> send)
     {
@@ -57,7 +62,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Loads the payloads of deliveries from the disk. Retries until the connection has ended.</summary>
-    /// <returns>One payload for each delivery; null if the consumer no longer holds the message.</returns>
+    /// <returns>One element for each delivery: its payload, or null if the consumer no longer holds the message.</returns>
     public async Task<MessageContent?[]> LoadPayloadsAsync(Delivery[] deliveries)
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
@@ -76,13 +81,18 @@ public sealed partial class BrokerSession
             delivery => next < found.Count && found[next].Delivery == delivery ? found[next++].Content : (MessageContent?)null);
     }
 
-    /// <summary>Waits about ten seconds at most until the messages that the client has rejected have left their queues.</summary>
+    /// <summary>
+    /// Waits until the messages that the client has rejected have left their queues, for about ten seconds at most.
+    /// </summary>
     /// <remarks>
     /// Call this before ending a subscription or the session. Otherwise an auto-delete queue would lose its dead letters.
     /// </remarks>
     public Task WaitForDeadLettersAsync() => DeadLetters.WaitAsync();
 
-    /// <summary>The consumer timeout of each queue id, as this node knows it; null for none. Empty if the read fails.</summary>
+    /// <summary>
+    /// Reads the consumer timeouts of queues from this node's state. An element is null for a queue without a timeout. The array
+    /// is empty if the read fails.
+    /// </summary>
     public async Task<long?[]> ReadConsumerTimeoutsMsAsync(uint[] queues, CancellationToken cancellation)
     {
         long?[] Read(QueueEngine state) => [.. queues.Select(queue => state.SettingsOf(queue)?.ConsumerTimeoutMs)];
@@ -91,7 +101,8 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Receives direct replies, which need no queue, until the address is disposed.</summary>
-    /// <param name="receive">Runs on the replica's thread. Must not block, and must copy what it keeps.</param>
+    /// <param name="receive">Called with each reply, on the replica's thread. Must not block, and must copy any data that it
+    /// keeps.</param>
     public ReplyAddress BeginReplies(Action<MessageContent> receive)
     {
         var name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(ReplyNameBytes)));
@@ -138,7 +149,8 @@ public sealed partial class BrokerSession
         where T : IOperation => ExecuteAsync(operation, Usual(queue), consumer: consumer);
 
     /// <summary>
-    /// Counts a reply's routing key as if it were a user, so that other nodes can look it up in the client counts.
+    /// The key under which a reply address is recorded in the client counts. The routing key takes the place of the user name, so
+    /// that other nodes can ask whether the address exists.
     /// </summary>
     private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Id, routingKey);
 
@@ -160,8 +172,8 @@ public sealed partial class BrokerSession
 
     /// <summary>
     /// Closes the connection when the cluster has ended the run of this node. The client must learn that it has lost its
-    /// exclusive queues and the messages from <c>basic.get</c>. The replica treats the watch as a consumer that never gets a
-    /// message.
+    /// exclusive queues and the messages from <c>basic.get</c>. To be notified, this object registers with the replica as a
+    /// consumer that never gets a message.
     /// </summary>
     private sealed class SessionWatch(BrokerSession session) : IDeliveryTarget
     {

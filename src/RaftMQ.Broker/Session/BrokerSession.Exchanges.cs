@@ -63,12 +63,15 @@ public sealed partial class BrokerSession
     public async Task UnbindAsync(Binding binding) =>
         await ExecuteAsync(OperationOf(binding, removes: true), OfBinding(binding));
 
-    /// <summary>Removes the binding with an id. An unknown id is refused, unless the key shows that this is a retry.</summary>
+    /// <summary>
+    /// Removes the binding with an id. An unknown id is refused, unless the idempotency key shows that this request is a retry.
+    /// </summary>
     public async Task UnbindAsync(uint virtualHost, uint id, string? key = null)
     {
         await RequireVisibleAsync(virtualHost);
 
-        // A retry cannot be compared with the first request, because the binding is deleted by then. So the key includes the id.
+        // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the binding is deleted
+        // by then, so the operation cannot be built again and compared with the first request.
         byte[] clientKey = StoredKeyOf(key);
         byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
@@ -137,7 +140,7 @@ public sealed partial class BrokerSession
 /// <param name="RoutingKey">For a topic exchange, the pattern.</param>
 public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey)
 {
-    /// <summary>The maximum size of <see cref="Arguments"/>.</summary>
+    /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = Bind.MaxArgumentBytes;
 
     /// <summary>Whether the target is an exchange.</summary>
@@ -146,7 +149,7 @@ public readonly record struct Binding(uint VirtualHost, Utf8Text Exchange, Utf8T
     /// <summary>For a headers exchange: the headers that a message must have, and <c>x-match</c>.</summary>
     public FieldTable Arguments { get; init; }
 
-    /// <summary>A stored binding without its id.</summary>
+    /// <summary>Converts a stored binding. The id is dropped.</summary>
     public static Binding Of(BindingInfo stored) => new(stored.VirtualHost, stored.Exchange, stored.Target, stored.RoutingKey)
     {
         ToExchange = stored.ToExchange,

@@ -11,26 +11,31 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
-// Messages for clients that send a request and wait for its response.
+// Publishing, receiving and settling for clients that send a request and wait for its response.
 public sealed partial class BrokerSession
 {
-    /// <summary>The most messages of one receive.</summary>
+    /// <summary>The maximum number of messages that one receive request returns.</summary>
     public const int MaxReceivedMessages = Receive.HighestMaxMessages;
 
-    /// <summary>The most settlements, and the most messages, of one <see cref="CommitAsync"/>.</summary>
+    /// <summary>
+    /// The maximum number of settlements in one <see cref="CommitAsync"/>. The same limit applies to its messages.
+    /// </summary>
     public const int MaxTransactionParts = Transaction.MaxOperations;
 
-    /// <summary>The most messages that one transaction of an open session may publish.</summary>
+    /// <summary>The maximum number of messages that one transaction of an open session may publish.</summary>
     public const int MaxTransactionMessages = Transaction.MaxPublishes;
 
-    /// <summary>The most messages that one transaction may settle.</summary>
+    /// <summary>The maximum number of messages that one transaction may settle.</summary>
     public const int MaxTransactionReceipts = Transaction.MaxReceipts;
 
-    /// <summary>The most payload bytes of one receive. A single message may be larger.</summary>
+    /// <summary>
+    /// The maximum total size of the payloads that one receive request returns, in bytes. A single message may be larger.
+    /// </summary>
     private const int MaxReceivedBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// The lease of messages that the node settles for its client. The node retries the settlement for this long.
+    /// The duration of the lease if the node, not the client, accepts the received messages. The node also retries a settlement
+    /// for this long.
     /// </summary>
     private const int OwnLeaseMs = 60_000;
 
@@ -72,7 +77,7 @@ public sealed partial class BrokerSession
     public async Task ReceiveAsync(
         QueueName queue, ReceiveOptions options, Func<IReadOnlyList<ReceivedMessage>, Task> send, string? key = null)
     {
-        // A lease of 0 lasts as long as the cluster remembers the key.
+        // A lease duration of 0 means that the lease lasts as long as the cluster remembers the idempotency key.
         bool autoAccept = options.LeaseMs is null;
         var receive = new Receive(queue, options.MaxMessages, options.LeaseMs ?? (key is null ? OwnLeaseMs : 0))
         {
@@ -106,7 +111,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Receives messages and settles them at once, as the <c>get</c> of RabbitMQ's management API does.</summary>
-    /// <returns>The messages, and how many other messages were ready meanwhile.</returns>
+    /// <returns>The messages, and how many other messages were ready before the settlement.</returns>
     public async Task<(IReadOnlyList<ReceivedMessage> Messages, long Ready)> ReceiveAndSettleAsync(
         QueueName queue, int maxMessages, SettleOutcome outcome)
     {
@@ -143,7 +148,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>
-    /// Settles and publishes messages atomically, so that a worker replaces its input by its output exactly once.
+    /// Settles and publishes messages atomically. So a worker can accept a job and publish its result exactly once.
     /// </summary>
     /// <remarks>An open session waits while the broker is full, and ignores the settlements of deleted queues.</remarks>
     /// <returns>One result for each message. If any part is refused, the method throws and nothing has changed.</returns>
@@ -193,7 +198,7 @@ public sealed partial class BrokerSession
     /// <summary>
     /// Reads the first messages that are in the given state, without receiving them. Needs the read permission.
     /// </summary>
-    /// <param name="maxBytes">The most bytes of all messages together. A single message may be larger.</param>
+    /// <param name="maxBytes">The maximum total size of the messages, in bytes. A single message may be larger.</param>
     public async Task<(ReceivedMessage Message, StoredMessage Stored)[]> PeekAsync(
         QueueName queue, MessageState state, int maxMessages, int maxBytes)
     {
@@ -233,18 +238,19 @@ public sealed partial class BrokerSession
         {
             if (messages[i].Content.Body.Length > Limits.MaxMessageBytes)
             {
-                // The engine would refuse the message, too, but only after every node has stored it.
+                // Refuse early. The engine would also refuse the message, but only after every node has written it to its log.
                 throw new ProblemException(Outcomes.MessageTooLarge(Limits.MaxMessageBytes, QueueOf(messages[i]) ?? default));
             }
 
             QueueRequest request = Encode(messages[i].ToOperation(), KeyOfMessage(storedKey, i));
             await Caller.RequireAsync(request, Aborted);
 
-            // Unconfirmed publishes count as one client, so that they keep their order across connections.
+            // An unconfirmed publish is not marked with its connection. So the node treats all unconfirmed publishes as if they
+            // came from one client, and keeps their order across connections.
             requests[i] = Caller.AsSender(isConfirmed ? FromConnection(request) : request);
         }
 
-        // Without a leader the list will fail soon. Do not make it wait until other lists have failed.
+        // Without a leader the list will fail soon. It then skips the wait, so that it does not queue behind other failing lists.
         bool needsTurn = requests.Length > 1 && Node.Status.Leader is not null;
         if (needsTurn)
         {
@@ -254,7 +260,10 @@ public sealed partial class BrokerSession
         return (requests, needsTurn);
     }
 
-    /// <summary>Each message of a list has its own key, so a retry of the list never publishes a message twice.</summary>
+    /// <summary>
+    /// Derives the idempotency key of one message from the key of its list. Each message has its own key, so a retry of the list
+    /// never publishes a message twice.
+    /// </summary>
     private static byte[] KeyOfMessage(byte[] key, int place)
     {
         byte[] own = key.Length == 0 || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
@@ -302,7 +311,9 @@ public sealed partial class BrokerSession
         Reason.QueueFull,
         $"other queues may have the message, but {Outcomes.ProblemOf(reply with { Refusal = Refusal.QueueFull }, full)!.Text}");
 
-    /// <summary>Submits a receive that may wait. The wait ends early if the client loses its permission.</summary>
+    /// <summary>
+    /// Submits a receive request that may wait for a message. The wait ends early if the client loses its permission.
+    /// </summary>
     private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest receive, ReceiveOptions options)
     {
         if (options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested)
@@ -327,7 +338,7 @@ public sealed partial class BrokerSession
 
         try
         {
-            // A message may arrive before the timer has noticed that the permission has ended.
+            // Check the permission again: it may have ended after the timer's last check, and before the message arrived.
             await Caller.RequireReadAsync(queue, CancellationToken.None);
         }
         catch (ProblemException)
@@ -359,27 +370,32 @@ public sealed partial class BrokerSession
     }
 }
 
-/// <summary>How a client receives messages.</summary>
+/// <summary>The options of a receive request.</summary>
 /// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>
 /// <param name="LeaseMs">How long the client holds the messages, in milliseconds. If null, the messages are accepted as soon as
 /// they are sent, and are never delivered twice.</param>
 public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
 {
-    /// <summary>The lease if the client does not choose a duration, in milliseconds.</summary>
+    /// <summary>The duration of a lease if the client does not choose one, in milliseconds.</summary>
     public const int DefaultLeaseMs = 30_000;
 
     /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
     public int WaitMs { get; init; }
 
-    /// <summary>Ends the wait with the reason <c>stopping</c>, so that the client goes to another node.</summary>
+    /// <summary>
+    /// When this token is cancelled, the wait ends with the reason <c>stopping</c>, so that the client goes to another node.
+    /// </summary>
     public CancellationToken StopWaiting { get; init; }
 }
 
-/// <summary>What a client decides about messages that it has received from one queue.</summary>
+/// <summary>The outcome that a client reports for messages that it has received from one queue.</summary>
 /// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery.</param>
 public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)> Receipts)
 {
-    /// <summary>The lease of an extension, or the delay of a release or failure, in milliseconds; null for the default.</summary>
+    /// <summary>
+    /// To extend a lease: its new duration. To release or fail a message: the delay until it is ready again. In milliseconds;
+    /// null for the default.
+    /// </summary>
     public long? DelayMs { get; init; }
 
     internal Settle ToOperation(uint queue) =>

@@ -10,24 +10,32 @@ namespace RaftMQ.Broker;
 // Pipelined publishing for clients that stay connected. Only the reader of the connection calls these methods.
 public sealed partial class BrokerSession
 {
-    /// <summary>The most entries of each of the two caches.</summary>
+    /// <summary>
+    /// The maximum number of entries in each of the caches <see cref="_permitted"/> and <see cref="_exchanges"/>.
+    /// </summary>
     private const int MaxCachedTargets = 256;
 
-    /// <summary>How long an exchange stays cached. The engine refuses a message to a deleted exchange.</summary>
+    /// <summary>
+    /// How long an exchange stays cached. A stale entry is harmless, because the engine refuses a message to a deleted exchange.
+    /// </summary>
     private const int ExchangeCacheMs = 1_000;
 
     /// <summary>
-    /// Caches the permitted targets for <see cref="_rightsVersion"/>. A hit needs no pattern match or allocation.
+    /// Caches the exchanges and queues that the client may publish to. The cache is cleared when <see cref="_rightsVersion"/>
+    /// changes. A cache hit needs no pattern match and no allocation.
     /// </summary>
     private HashSet<(Utf8Text Exchange, Utf8Text Queue)>? _permitted;
     private long _rightsVersion = -1;
     private bool _isAdmin;
 
-    /// <summary>Caches the name hashes of existing exchanges. A collision is harmless: the engine refuses the message.</summary>
+    /// <summary>
+    /// Caches the name hashes of existing exchanges. A hash collision is harmless, because the engine refuses a message to a
+    /// missing exchange.
+    /// </summary>
     private HashSet<int>? _exchanges;
     private long _exchangesExpireAtMs;
 
-    /// <summary>Creates an ordered stream of messages. An open session may have many.</summary>
+    /// <summary>Creates a publisher for one ordered stream of messages. An open session may have many publishers.</summary>
     public Publisher CreatePublisher(IPublishListener listener) => new(this, Pause, listener);
 
     /// <summary>
@@ -96,7 +104,7 @@ public sealed partial class BrokerSession
         uint host = VirtualHost.Id;
         bool? IsInternal(QueueEngine state) => state.FindExchange(host, name)?.Settings.IsInternal;
 
-        // A local read is enough to accept the message. Only a refusal must be linearizable.
+        // Trust the local state if it shows a usable exchange. Before refusing the message, check again with a linearizable read.
         ReadResult<bool?> local = await Node.ReadLocalAsync(IsInternal, Aborted);
         bool? isInternal = local.Outcome != RequestOutcome.Replied || local.Value == false ? false : await ReadAsync(IsInternal);
         if (isInternal != false)

@@ -11,8 +11,8 @@ namespace RaftMQ.Broker;
 public sealed partial class BrokerSession
 {
     /// <summary>
-    /// How long an open session retries a locked queue. A client that has lost its connection declares its exclusive queues
-    /// again, and the cluster may not have noticed the loss yet.
+    /// How long an open session retries the declaration of a queue that is exclusive to another connection. A client that has
+    /// reconnected declares its exclusive queues again, and the cluster may not know yet that the old connection is lost.
     /// </summary>
     private const int LockedMs = 2_000;
     private const int LockedRetryMs = 50;
@@ -60,7 +60,10 @@ public sealed partial class BrokerSession
             : Usual($"{name}")(result);
     }
 
-    /// <summary>Changes settings of a queue. An empty change only checks the owner, and counts as a use of the queue.</summary>
+    /// <summary>
+    /// Changes settings of a queue. A request without changes only checks that no other connection owns the queue, and counts as
+    /// a use of the queue.
+    /// </summary>
     public async Task ChangeQueueAsync(QueueName queue, SettingChanges changes, string? key = null) =>
         await ExecuteAsync(new ChangeQueue(queue, changes, Id), $"{queue}", key);
 
@@ -148,7 +151,7 @@ public sealed partial class BrokerSession
             sortKey is null ? null : name => sortKey(state.CountsOf(name)!.Value)));
     }
 
-    /// <summary>The first consumers of a queue, on all nodes.</summary>
+    /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>
     public async Task<ListPage<ListedConsumer>> ListConsumersAsync(QueueName queue, int limit)
     {
         await RequireVisibleAsync(queue.VirtualHost);
@@ -186,7 +189,8 @@ public sealed partial class BrokerSession
             catch (ProblemException refused) when (
                 IsOpen && refused.Problem.IsAccessDenied && declare is { MustExist: false, Settings.DeadLetters: not null })
             {
-                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue.
+                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue. So try again with a
+                // declaration that only confirms an existing queue.
                 (declare, denied) = (declare with { MustExist = true }, refused.Problem);
             }
         }
@@ -227,7 +231,8 @@ public sealed partial class BrokerSession
 /// <summary>The conditions for deleting a queue.</summary>
 /// <param name="IfEmpty">Refuses to delete a queue that has messages.</param>
 /// <param name="IfUnused">Refuses to delete a queue that has subscribed consumers.</param>
-/// <param name="IgnoresDelivered">Leaves unacknowledged messages out of the condition and the result, as RabbitMQ does.</param>
+/// <param name="IgnoresDelivered">Whether unacknowledged messages are ignored by <paramref name="IfEmpty"/> and in the number of
+/// deleted messages, as in RabbitMQ.</param>
 public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUnused = false, bool IgnoresDelivered = false);
 
 /// <summary>A queue with the policy and the operator policy that apply to it, if any.</summary>

@@ -31,18 +31,23 @@ public sealed partial class BrokerSession
     public async Task<Overview> GetOverviewAsync() => (await _broker.Overviews.GetAsync()).For(Caller);
 
     /// <summary>
-    /// The shared limits of which a virtual host has used up its share. Covers the virtual hosts that the client may see.
+    /// Lists an alarm for each virtual host that has used up its share of a shared limit. Includes only the virtual hosts that
+    /// the client may see.
     /// </summary>
     public async Task<IReadOnlyList<LimitAlarm>> GetAlarmsAsync() => (await _broker.Overviews.GetAsync()).AlarmsFor(Caller);
 
     /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
-    /// <param name="queue">A queue whose counts are sent, too; null for none.</param>
+    /// <param name="queue">The name of a queue whose counts are also sent; null for none.</param>
     /// <param name="virtualHost">The name of the queue's virtual host.</param>
-    /// <param name="send">Sends the events, whose data are RaftMQ.Contracts records. Not called if the stream is refused.</param>
+    /// <param name="send">Sends the events to the client. The data of each event is a record of RaftMQ.Contracts. Not called if
+    /// the stream is refused.</param>
     public Task WatchAsync(string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
         _broker.Streams.WatchAsync(Caller, queue, virtualHost, send, Aborted);
 
-    /// <summary>The sums over the virtual hosts that the client may see. Clients are counted on this node only.</summary>
+    /// <summary>
+    /// Counts the messages, exchanges, connections and channels of the virtual hosts that the client may see. Connections and
+    /// channels are counted on this node only.
+    /// </summary>
     public async Task<BrokerTotals> GetTotalsAsync()
     {
         HashSet<uint> hosts = [.. (await ListVirtualHostsAsync()).Select(listed => listed.Host.Id)];
@@ -63,7 +68,8 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Writes the metrics of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
-    /// <param name="beginResponse">Called once the memory for the response is reserved.</param>
+    /// <param name="beginResponse">Returns the writer of the response. Called once the memory for the response is
+    /// reserved.</param>
     public async Task WriteQueueMetricsAsync(QueueSelection selection, Func<PipeWriter> beginResponse)
     {
         NodeMetrics metrics = await RequireMetricsAsync();
@@ -81,7 +87,7 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Closes an AMQP connection on any node, or one of its channels. Needs the role operator.</summary>
-    /// <param name="id">The id or the session of the connection.</param>
+    /// <param name="id">The connection's id, or the id of its session.</param>
     /// <param name="reason">The text that the client of the closed connection receives.</param>
     public Task CloseConnectionAsync(string id, string reason, int? channel = null) => AuditAsync(UserRole.Operator, async () =>
     {
@@ -125,5 +131,5 @@ public sealed partial class BrokerSession
     }
 }
 
-/// <summary>The sums over some virtual hosts.</summary>
+/// <summary>The numbers of messages, exchanges, connections and channels, summed over some virtual hosts.</summary>
 public sealed record BrokerTotals(MessageCounts Messages, int Exchanges, int Connections, int Channels);

@@ -18,7 +18,10 @@ public sealed partial class BrokerSession
         return await _broker.Accounts.ReadAsync(Aborted);
     }
 
-    /// <summary>Like <see cref="GetAccountsAsync"/>, plus the names of the virtual hosts by id, at the same log index.</summary>
+    /// <summary>
+    /// Like <see cref="GetAccountsAsync"/>, but also returns the names of the virtual hosts by id. Both are read at the same log
+    /// index.
+    /// </summary>
     public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> GetAccountsWithHostsAsync()
     {
         await GetAccountsAsync();
@@ -82,14 +85,17 @@ public sealed partial class BrokerSession
     /// <summary>Revokes a token. Connections that have logged in with the token are closed within a second.</summary>
     public Task RevokeTokenAsync(string id) => ChangeAccountsAsync(new DeleteToken(id), "");
 
-    /// <summary>Creates a token for 12 hours, so that a browser need not keep the password (decision 25).</summary>
+    /// <summary>Creates a token that is valid for 12 hours, so that a browser need not keep the password (decision 25).</summary>
     /// <returns>Null unless the client has logged in with a password. So a token cannot renew itself.</returns>
     public async Task<string?> CreateLoginTokenAsync() => (await _broker.LoginTokens.CreateAsync(Caller, Aborted))?.Text;
 
     /// <summary>Revokes the client's own token, if <see cref="CreateLoginTokenAsync"/> has created it.</summary>
     public Task RevokeLoginTokenAsync() => _broker.LoginTokens.RevokeAsync(Caller, Aborted);
 
-    /// <summary>The limits of one user; null means all users. A user without a role sees only its own limits.</summary>
+    /// <summary>
+    /// The limits of one user, or of all users if <paramref name="user"/> is null. A user without a role sees only its own
+    /// limits.
+    /// </summary>
     public async Task<(string User, ResourceLimits Limits)[]> ListUserLimitsAsync(string? user)
     {
         string? only = user ?? (Caller.Role >= UserRole.Monitor ? null : Caller.Login.User);
@@ -140,6 +146,6 @@ public sealed class UserChanges
     /// <summary>RabbitMQ's tags, joined by commas; at most 255 bytes.</summary>
     public string? Tags { get; init; }
 
-    /// <summary>A null value removes a limit, and limits that are not named stay.</summary>
+    /// <summary>The limits to change. A null value removes a limit. Limits that are not named keep their values.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 }

@@ -11,7 +11,9 @@ public sealed partial class BrokerSession
 {
     private const int RemovalPollMs = 20;
 
-    /// <summary>Makes a virtual host the session's <see cref="VirtualHost"/>. Each later request checks its permission.</summary>
+    /// <summary>
+    /// Sets the session's <see cref="VirtualHost"/>. This method checks no permission; each later request does.
+    /// </summary>
     public async Task UseVirtualHostAsync(string name)
     {
         VirtualHost = await GetVirtualHostAsync(name);
@@ -38,7 +40,8 @@ public sealed partial class BrokerSession
         isForResponse);
 
     /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
-    /// <param name="defaultQueueType">Classic or quorum also changes an existing virtual host; null keeps its type.</param>
+    /// <param name="defaultQueueType">The default queue type of the virtual host. Classic or quorum is also applied to an
+    /// existing virtual host. Null keeps the current type.</param>
     /// <returns>Whether the virtual host is new.</returns>
     public async Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null)
     {
@@ -62,7 +65,9 @@ public sealed partial class BrokerSession
         return result.Reply.VirtualHostDeleted.Queues;
     }
 
-    /// <summary>Changes limits of a virtual host. A null value removes a limit, and limits that are not named stay.</summary>
+    /// <summary>
+    /// Changes limits of a virtual host. A null value removes a limit. Limits that are not named keep their values.
+    /// </summary>
     public async Task ChangeVirtualHostLimitsAsync(uint virtualHost, ResourceLimits changes) =>
         await ExecuteAsync(new ChangeVirtualHostLimits(virtualHost, changes), "");
 
@@ -102,7 +107,9 @@ public sealed partial class BrokerSession
     public Task<Policy[]> ListPoliciesAsync(uint? virtualHost) =>
         ListAsync(virtualHost, state => state.Policies(), policy => policy.VirtualHost);
 
-    /// <summary>Everything declared in a virtual host, at one log index; null means all visible virtual hosts.</summary>
+    /// <summary>
+    /// Everything that is declared in a virtual host, read at one log index. Null means all visible virtual hosts.
+    /// </summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
         Definitions all = await ScanAsync(state => new Definitions(
@@ -137,7 +144,8 @@ public sealed partial class BrokerSession
 /// <param name="Name">For example <c>maxQueues</c>.</param>
 /// <param name="Used">The amount in use on all nodes.</param>
 /// <param name="Limit">Null if no limit is set.</param>
-/// <param name="Share">The most that the cluster's limit allows now; null if the cluster has no limit for the resource.</param>
+/// <param name="Share">The maximum amount that the virtual host may now use under the cluster's limit; null if the cluster has no
+/// limit for the resource.</param>
 public readonly record struct LimitUsage(string Name, long Used, long? Limit, long? Share);
 
 /// <summary>Everything that is declared in some virtual hosts.</summary>

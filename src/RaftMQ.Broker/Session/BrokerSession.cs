@@ -11,8 +11,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// Everything that a logged-in client can do. The session is a protocol's only way to the node, so no protocol can forget a
-/// check. Each method checks the permission, writes the audit log, and continues or retries the work as far as necessary.
+/// Everything that a logged-in client can do. A protocol reaches the node only through the session, so no protocol can forget a
+/// check. Each method checks the permission and writes the audit log. It also retries, or submits several steps, if the work
+/// needs that.
 /// </summary>
 /// <remarks>
 /// All reads are linearizable. A method throws <see cref="ProblemException"/> if its request is refused or has an unknown
@@ -30,18 +31,22 @@ public sealed partial class BrokerSession
     internal BrokerSession(MessageBroker broker, Caller caller, IClientConnection connection) =>
         (_broker, Caller, _connection) = (broker, caller, connection);
 
-    /// <summary>Turns a refusal into a problem, in the words that suit the operation; null if there is no refusal.</summary>
+    /// <summary>Turns a refusal into a problem whose text suits the operation. Returns null if there is no refusal.</summary>
     private delegate Problem? Explain(in OperationResult result);
 
     /// <summary>The client's user and its current rights.</summary>
     public Caller Caller { get; private set; }
 
     /// <summary>
-    /// The virtual host whose share the client's work counts against, unless a request names another virtual host.
+    /// The client's virtual host. The client's requests count against its share of the node's limits, unless a request names
+    /// another virtual host.
     /// </summary>
     public VirtualHostInfo VirtualHost { get; private set; } = new(0, Utf8Text.Of("/"));
 
-    /// <summary>The log index at which the latest result or refusal was decided; 0 if the log has decided nothing.</summary>
+    /// <summary>
+    /// The log index at which the latest request was applied or read the state, even if it was refused; 0 if the request did not
+    /// get that far.
+    /// </summary>
     public ulong LastIndex { get; private set; }
 
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
@@ -54,7 +59,10 @@ public sealed partial class BrokerSession
 
     private CancellationToken Aborted => _connection.Aborted;
 
-    /// <summary>Executes an operation. A refusal mentions <paramref name="name"/>: usually the queue, or empty.</summary>
+    /// <summary>
+    /// Executes an operation. <paramref name="name"/> appears in the text of a refusal. It is usually the queue's name, and may
+    /// be empty.
+    /// </summary>
     private ValueTask<OperationResult> ExecuteAsync<T>(T operation, string name, string? key = null)
         where T : IOperation => ExecuteAsync(operation, Usual(name), key);
 
@@ -90,7 +98,7 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>Returns a result, or throws its problem.</summary>
+    /// <summary>Returns the result if the request was executed. Otherwise throws a <see cref="ProblemException"/>.</summary>
     private OperationResult Accept(in OperationResult result, Explain explain) =>
         ProblemOf(result, explain) is { } problem ? throw new ProblemException(problem) : result;
 
@@ -133,7 +141,8 @@ public sealed partial class BrokerSession
     private async Task<TValue> ScanAsync<TFound, TValue>(
         Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal)
     {
-        // After this linearizable read, the local state is new enough. So no scan waits for a leader during its turn.
+        // After this linearizable read, the local state is new enough, and the scan can read locally. So a scan never waits for a
+        // leader while other scans wait for it.
         ReadResult<bool> current = await Node.ReadAsync(static _ => true, Aborted);
         ValueOf(current);
         if (isLarge)
@@ -143,7 +152,7 @@ public sealed partial class BrokerSession
 
         ReadResult<TValue> result = await _broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, Aborted);
 
-        // A node that repairs itself restarts with an older state.
+        // The local state can go back in time: a node that repairs itself restarts with an older state.
         bool isStale = result.Outcome == RequestOutcome.Replied && result.Index < current.Index;
         return ValueOf(isStale ? new ReadResult<TValue>(RequestOutcome.NotReady, 0, result.Leader) : result);
     }
@@ -163,7 +172,7 @@ public sealed partial class BrokerSession
     private ValueTask RequireVisibleAsync(uint virtualHost) =>
         Caller.Role >= UserRole.Monitor ? ValueTask.CompletedTask : Caller.RequireVirtualHostAsync(virtualHost, Aborted);
 
-    /// <summary>Scans one virtual host; null means all virtual hosts that the client may see.</summary>
+    /// <summary>Lists the items of one virtual host with a scan. Null means all virtual hosts that the client may see.</summary>
     private async Task<T[]> ListAsync<T>(
         uint? virtualHost, Func<QueueEngine, IEnumerable<T>> all, Func<T, uint> virtualHostOf, bool isLarge = true)
     {

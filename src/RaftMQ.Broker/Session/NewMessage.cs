@@ -14,13 +14,16 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <summary>Higher priorities are delivered first. A queue caps the priority at its own maximum.</summary>
     public byte Priority { get; init; }
 
-    /// <summary>How long the message may wait once it is ready, in milliseconds; null for no limit of its own.</summary>
+    /// <summary>How long the message may wait once it is ready, in milliseconds; null if the message sets no limit.</summary>
     public long? TimeToLiveMs { get; init; }
 
     /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
 
-    /// <summary>Whether <see cref="DelayMs"/> is the header <c>x-delay</c>, which only a delaying exchange obeys.</summary>
+    /// <summary>
+    /// Whether <see cref="DelayMs"/> comes from the header <c>x-delay</c>. The delay then applies only at a delayed-message
+    /// exchange.
+    /// </summary>
     public bool IsDelayByExchange { get; init; }
 
     /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>

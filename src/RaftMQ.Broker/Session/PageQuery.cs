@@ -1,7 +1,7 @@
 namespace RaftMQ.Broker;
 
-/// <summary>Which page of a list of named items a client wants. Names are compared by their UTF-8 bytes.</summary>
-/// <param name="Limit">The most items of the page; at least 1.</param>
+/// <summary>Selects one page of a list of named items. Names are compared by their UTF-8 bytes.</summary>
+/// <param name="Limit">The maximum number of items on the page; at least 1.</param>
 public sealed record PageQuery(int Limit)
 {
     /// <summary>Bytes that each name must contain; empty for all names.</summary>
@@ -16,6 +16,7 @@ public sealed record PageQuery(int Limit)
     /// <summary>Whether the highest item comes first.</summary>
     public bool IsDescending { get; init; }
 
+    /// <summary>Filters and sorts the items, and returns the requested page.</summary>
     /// <param name="describe">Builds an item of the page. May be expensive, because it is called only for the page's
     /// items.</param>
     /// <param name="sortKey">Null to sort by name.</param>
@@ -32,7 +33,7 @@ public sealed record PageQuery(int Limit)
             ? first.Key.CompareTo(second.Key) * direction
             : first.Name.Span.SequenceCompareTo(second.Name.Span) * (sortKey is null ? direction : 1));
 
-        // LINQ sorts only as much as the page needs. One more item shows whether another page follows.
+        // LINQ sorts only as much as the page needs. Take one extra item to see whether another page follows.
         var page = found.Where(each => each.Name.Span.SequenceCompareTo(After.Span) > 0)
             .Order(order).Skip(Offset).Take(Limit + 1).ToList();
         bool hasNext = sortKey is null && !IsDescending && page.Count > Limit;
@@ -47,6 +48,9 @@ public sealed record PageQuery(int Limit)
 /// <param name="Total">How many items the search finds on all pages.</param>
 public sealed record ListPage<T>(IReadOnlyList<T> Items, int Total)
 {
-    /// <summary>The <see cref="PageQuery.After"/> of the next page; null on the last page, and unless sorted by name.</summary>
+    /// <summary>
+    /// The value of <see cref="PageQuery.After"/> for the next page. Null on the last page, and if the list is not in ascending
+    /// order by name.
+    /// </summary>
     public string? Next { get; init; }
 }

@@ -8,7 +8,7 @@ namespace RaftMQ.Broker.Status;
 /// <summary>The condition of a member, as far as the reporting node knows.</summary>
 public enum MemberState
 {
-    /// <summary>A learner that has no link, and has never replied.</summary>
+    /// <summary>A learner that has no link with the reporting node, and has never replied.</summary>
     Absent,
 
     /// <summary>Any other member that has no link with the reporting node.</summary>
@@ -63,7 +63,9 @@ public static class ClusterProblems
     public static string Silence(long silentMs) =>
         string.Create(CultureInfo.InvariantCulture, $"has not responded for {silentMs / 1_000.0:0.0} s");
 
-    /// <summary>What a member that catches up has received so far, and whether its disk is full.</summary>
+    /// <summary>
+    /// Describes the progress of a member that is catching up: how much it has received, and whether its disk is full.
+    /// </summary>
     public static IReadOnlyList<string> Progress(ClusterMember member, ClusterReport report)
     {
         // The total size of a snapshot is unknown until the transfer ends.
@@ -92,7 +94,9 @@ public static class ClusterProblems
         _ => null,
     };
 
-    /// <summary>The members that a newer cluster version waits for; null if no member supports a newer version.</summary>
+    /// <summary>
+    /// Says which members delay the activation of a newer cluster version; null if no member supports a newer version.
+    /// </summary>
     public static string? VersionDelay(ClusterReport report)
     {
         int newest = report.Members.Max(member => member.NewestClusterVersion) ?? 0;
@@ -109,7 +113,9 @@ public static class ClusterProblems
             : $"version {newest} waits for {string.Join("; for ", waitsFor)}";
     }
 
-    /// <summary>How many committed entries a member lacks; null unless the leader reports on another member.</summary>
+    /// <summary>
+    /// How many committed entries a member lacks. Null unless the report comes from the leader, and the member is another node.
+    /// </summary>
     internal static ulong? LagOf(ClusterMember member, ClusterReport report) =>
         member.MatchIndex is { } match ? report.CommitIndex - Math.Min(match, report.CommitIndex) : null;
 
@@ -136,7 +142,9 @@ public static class ClusterProblems
         }
     }
 
-    /// <summary>The fault of a member; null for none. The returned text is the fallback if the member has no remark.</summary>
+    /// <summary>
+    /// The fault of a member; null for none. The caller shows the returned text only if the member has no remark.
+    /// </summary>
     private static (string Code, string Text, string Advice)? FaultOf(ClusterMember member, NodeFacts? facts, ClusterSurvey all)
     {
         bool hasLeader = all.Report.Leader is not null;
@@ -145,7 +153,8 @@ public static class ClusterProblems
             return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
         }
 
-        // One missed reply to the survey proves little. If there is a leader, trust its view of which members are silent.
+        // One missed reply does not prove that a member is down. If there is a leader, trust its view of which members are
+        // silent.
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
         {
             return (
@@ -178,7 +187,9 @@ public static class ClusterProblems
                 + "configuration file of one node, and restart that node");
     }
 
-    /// <summary>The reporting node knows the supported versions of a member only while it has a link to the member.</summary>
+    /// <summary>
+    /// Whether the reporting node has a link to a member. It knows the member's supported versions only while the link exists.
+    /// </summary>
     private static bool IsLinked(ClusterMember member, ClusterReport report) =>
         member.Node == report.Node || member.NewestClusterVersion is not null;
 

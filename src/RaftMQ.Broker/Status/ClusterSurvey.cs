@@ -9,7 +9,7 @@ internal sealed class ClusterSurvey
     {
         (Facts, Own) = (facts, facts[self]);
 
-        // A node that hangs still reports that it leads, so the highest term decides.
+        // Use the leader's report. A former leader that hangs may still claim to lead, so take the claim with the highest term.
         Report = facts.Values.Select(each => each.Cluster)
             .Where(each => each.Leader == each.Node && (each.Node == Own.Cluster.Leader || each.Term > Own.Cluster.Term))
             .MaxBy(each => each.Term) ?? Own.Cluster;

@@ -11,7 +11,8 @@ namespace RaftMQ.Broker.Status;
 /// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Limit">The virtual host's own limit, or the limit that all virtual hosts share.</param>
 /// <param name="IsOwn">Whether the limit is set for this virtual host alone.</param>
-/// <param name="IsReached">Whether the virtual host, or one of its users, is refused any more of the resource.</param>
+/// <param name="IsReached">Whether further requests for the resource are refused, for the virtual host or for one of its
+/// users.</param>
 /// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
 /// <param name="Remark">Names the user with the highest usage, for the text of the problem.</param>
 internal sealed record LimitUse(
@@ -19,17 +20,23 @@ internal sealed record LimitUse(
 {
     private const double Nearly = 0.9;
 
-    /// <summary>One publish may need much space. So a limit of space counts as reached when less than 1/100 is free.</summary>
+    /// <summary>
+    /// A limit of space counts as reached when less than 1/100 of it is free, because one publish may need much space. This
+    /// constant is the divisor.
+    /// </summary>
     private const int SmallestFreePart = 100;
 
-    /// <summary>The most virtual hosts that a problem list names for one limit.</summary>
+    /// <summary>The maximum number of virtual hosts that the list of problems names for one limit.</summary>
     private const int MaxNamed = 5;
 
-    /// <summary>A limit that an operator has chosen for one virtual host raises no alarm.</summary>
+    /// <summary>
+    /// Whether a shared limit is reached. A limit that an operator has set for one virtual host raises no alarm.
+    /// </summary>
     public bool IsAlarm => IsReached && !IsOwn;
 
     /// <summary>
-    /// The usage of the limits that the engine counts. Takes time linear in the number of virtual hosts and users.
+    /// Finds the virtual hosts that are near a limit that the engine counts. Takes time linear in the number of virtual hosts and
+    /// users.
     /// </summary>
     public static LimitUse[] OfCluster(QueueEngine queues)
     {
@@ -39,7 +46,7 @@ internal sealed record LimitUse(
             .OfType<LimitUse>()];
     }
 
-    /// <summary>The usage of a node's limits of connections and channels.</summary>
+    /// <summary>Finds the virtual hosts that are near their share of a node's connections or channels.</summary>
     public static LimitUse[] OfNode(ClientCounts counts, uint node) =>
     [
         .. from resource in (Resource[])[Resource.Connections, Resource.Channels]
@@ -52,7 +59,10 @@ internal sealed record LimitUse(
            select new LimitUse(resource, host.VirtualHost, host.Used, limit, IsOwn: false, host.Used >= share, node),
     ];
 
-    /// <summary>The usage of a node's disk. The limit is the space that all virtual hosts use, plus the unused space.</summary>
+    /// <summary>
+    /// Finds the virtual hosts that are near their share of a node's disk. The shared limit is the space that all virtual hosts
+    /// use, plus the unused space.
+    /// </summary>
     public static IEnumerable<LimitUse> OfDisk(DiskShare disk, uint node, IReadOnlyCollection<HostSurvey> hosts)
     {
         long limit = hosts.Sum(host => host.DiskBytes) + (disk.UnusedBytes ?? 0);
@@ -64,7 +74,7 @@ internal sealed record LimitUse(
                select new LimitUse(Resource.Bytes, host.Host.Id, host.DiskBytes, limit, IsOwn: false, isReached, node);
     }
 
-    /// <summary>The virtual hosts that use the most of each limit.</summary>
+    /// <summary>Keeps, for each limit, only the virtual hosts with the highest usage.</summary>
     public static IEnumerable<LimitUse> Largest(IEnumerable<LimitUse> uses) => uses
         .GroupBy(use => (use.Resource, use.IsOwn, use.Node))
         .SelectMany(same => same.OrderByDescending(use => use.Used).Take(MaxNamed));
@@ -114,7 +124,10 @@ internal sealed record LimitUse(
         return row.Resource == Resource.Consumers ? use.WithLargestUser(queues, share, users.Value) : use;
     }
 
-    /// <summary>The space for one more message of the mean size.</summary>
+    /// <summary>
+    /// The space that must be free for the limit to count as not reached: the mean size of a message, but at least 1/100 of the
+    /// limit.
+    /// </summary>
     private static long NeededSpace(long used, long messages, long most) =>
         Math.Max(used / Math.Max(1, messages), most / SmallestFreePart);
 

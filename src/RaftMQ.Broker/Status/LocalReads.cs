@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Status;
 
 /// <summary>
-/// Reads the state of this node, one read at a time and with a timeout. The request limit does not count local reads, and many
-/// reads at once would delay the heartbeats of the replica.
+/// Reads the state of this node, one read at a time and with a timeout. Local reads need this limit of their own: the node's
+/// request limit does not count them, and many reads at once would delay the heartbeats of the replica.
 /// </summary>
 /// <param name="timeout">How long a read may take, including the wait for its turn.</param>
 internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
@@ -28,7 +28,10 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
         }
     }
 
-    /// <summary>A read that has timed out keeps its turn, so that reads do not pile up in a hanging replica.</summary>
+    /// <summary>
+    /// Runs a read, and lets the next read begin only when this read has finished, even after a timeout. So reads do not pile up
+    /// in a hanging replica.
+    /// </summary>
     private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(Func<QueueEngine, TValue> read)
     {
         try

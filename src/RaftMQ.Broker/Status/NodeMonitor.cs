@@ -11,10 +11,10 @@ namespace RaftMQ.Broker.Status;
 /// </summary>
 public sealed class NodeMonitor(IQueueService queues, NodeOptions options, ClientDirectory clients, string version)
 {
-    /// <summary>Returns the days until a certificate in force expires; null without TLS.</summary>
+    /// <summary>Returns the days until a certificate that the node uses expires; null without TLS.</summary>
     public Func<double?> CertificateDaysLeft { get; set; } = () => null;
 
-    /// <summary>Null on a node without HTTP.</summary>
+    /// <summary>The status of the HTTP listener; null on a node without HTTP.</summary>
     public IHttpLoad? Http { get; set; }
 
     /// <summary>The id of this node.</summary>
@@ -52,7 +52,7 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
             version, WholeCertificateDays, LimitUse.OfNode(clients.Counts, Node), status.DiskShare);
     }
 
-    /// <summary>All limits whose use is known without a scan.</summary>
+    /// <summary>The limits with their usage. Omits the limits whose usage only a scan could find.</summary>
     internal LimitReport[] LimitsOf(NodeStatus status)
     {
         EngineLimits cluster = status.Limits ?? options.Replica.Limits;
@@ -75,7 +75,7 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
     }
 }
 
-/// <summary>What the HTTP listener adds to the status of its node.</summary>
+/// <summary>The part of a node's status that comes from the HTTP listener.</summary>
 public interface IHttpLoad
 {
     /// <summary>The number of open HTTP connections.</summary>
@@ -88,14 +88,14 @@ public interface IHttpLoad
     IReadOnlyList<LimitReport> Limits { get; }
 }
 
-/// <summary>What a node tells the other nodes about itself, for their overviews.</summary>
+/// <summary>The status that a node sends to the other nodes for their overviews.</summary>
 /// <param name="Role">leader, follower or candidate.</param>
 /// <param name="IsCurrent">Whether the node has a leader and is caught up.</param>
 /// <param name="AcceptsPublishes">False if the node's disk is full.</param>
 /// <param name="ProcessBytes">The resident memory of the process.</param>
 /// <param name="Connections">The number of AMQP connections.</param>
 /// <param name="Version">The version of the program.</param>
-/// <param name="Limits">The node's limits of which a virtual host uses nearly its whole share.</param>
+/// <param name="Limits">The virtual hosts that use nearly their whole share of this node's connections or channels.</param>
 /// <param name="DiskShare">How the virtual hosts share the node's disk.</param>
 internal sealed record NodeFacts(
     ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,

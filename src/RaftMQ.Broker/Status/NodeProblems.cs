@@ -8,7 +8,10 @@ namespace RaftMQ.Broker.Status;
 /// <summary>What is wrong with one node, judged by the node's own status. Health checks and the overview use this.</summary>
 internal static class NodeProblems
 {
-    /// <summary>How long a node may be behind and stay ready. Under load a follower is often some milliseconds behind.</summary>
+    /// <summary>
+    /// How long a node may be behind the leader and still count as ready. Under load a follower is often some milliseconds
+    /// behind.
+    /// </summary>
     public const int MaxLagMs = 1_000;
 
     public const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
@@ -16,7 +19,9 @@ internal static class NodeProblems
     /// <summary>A disk or a memory budget is reported when this fraction is used.</summary>
     private const double NearlyFull = 0.9;
 
-    /// <summary>The node's log uses the same threshold for its warning.</summary>
+    /// <summary>
+    /// A certificate is reported when it expires in fewer days than this. The warning in the node's log has the same threshold.
+    /// </summary>
     private const int CertificateWarningDays = 30;
     private const int CertificateCriticalDays = 7;
 

@@ -14,17 +14,25 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A hanging node must not block the overview, even if that node is this node.</summary>
+    /// <summary>
+    /// The timeout for reading the queues and for asking the nodes. A hanging node must not block the overview, even if it is
+    /// this node.
+    /// </summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
 
     private readonly LocalReads _reads = new(queues, _timeout);
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
-    /// <summary>When the latest sample read the queues; before that read, when the sample began.</summary>
+    /// <summary>
+    /// When the latest sample read the queues. Until that read has finished, the time at which the sample began.
+    /// </summary>
     private long _latestTimestamp;
 
-    /// <summary>Null after a stale sample, so that catching up does not look like traffic.</summary>
+    /// <summary>
+    /// The queues in the previous sample, for computing rates. Null after a stale sample, so that catching up does not look like
+    /// traffic.
+    /// </summary>
     private QueueSurvey? _previous;
 
     /// <summary>A sample that is at most a second old.</summary>
@@ -114,7 +122,8 @@ internal sealed class OverviewSample(
     }
 
     /// <summary>
-    /// The shared limits of which a virtual host has used up its share. Covers the virtual hosts that a client may see.
+    /// Lists an alarm for each virtual host that has used up its share of a shared limit. Includes only the virtual hosts that
+    /// the client may see.
     /// </summary>
     public IReadOnlyList<LimitAlarm> AlarmsFor(Caller caller) =>
     [
@@ -138,7 +147,7 @@ internal sealed class OverviewSample(
     }
 }
 
-/// <summary>A shared limit of which a virtual host has used up its share.</summary>
+/// <summary>Reports that a virtual host has used up its share of a limit that all virtual hosts share.</summary>
 /// <param name="Node">The node that has the limit; null for a limit of the cluster.</param>
 /// <param name="Text">What is wrong, in the words of the overview.</param>
 public sealed record LimitAlarm(uint? Node, string Resource, string VirtualHost, long Used, long Limit, string Text);

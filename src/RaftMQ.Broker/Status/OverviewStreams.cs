@@ -117,7 +117,9 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
 
         public QueueName Name => name;
 
-        /// <returns>Null if the queues cannot be read: an event without totals would say that the queue is missing.</returns>
+        /// <summary>Reads the counts and the rates of the queue.</summary>
+        /// <returns>Null if the node cannot read its state. No event is sent then, because an event without totals means that the
+        /// queue does not exist.</returns>
         public async Task<QueueOverview?> ReadAsync(bool isStale)
         {
             ReadResult<Reading?>? read = await reads.ReadAsync(

@@ -75,7 +75,9 @@ public static partial class QueueProblems
         : $"{Plural.Of(info.Parked, "message")} parked, because {WhyParked(info)}; to see them: "
             + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
 
-    /// <summary>The API does not report why messages were parked, so this lists the causes that the settings allow.</summary>
+    /// <summary>
+    /// Lists the possible causes for parked messages, given the queue's settings. The API does not report the actual cause.
+    /// </summary>
     private static string WhyParked(QueueResponse info) => DeadLetterTargetOf(info) switch
     {
         (not null, _) => "the queue for dead letters was missing or full, or they would have gone round in a cycle",
@@ -143,21 +145,26 @@ public static partial class QueueProblems
     private static bool IsFull(QueueResponse info) =>
         IsFullOfBytes(info) || info.Ready + info.Delayed >= (long?)info.Settings.GetValueOrDefault("maxMessages");
 
-    /// <summary>The byte count includes held and parked messages, but the limit does not. So both counts must be 0.</summary>
+    /// <summary>
+    /// Whether the queue has reached <c>maxBytes</c>. The reported size includes held and parked messages, but the limit does not
+    /// count them. So the method can tell only if the queue has no such messages.
+    /// </summary>
     private static bool IsFullOfBytes(QueueResponse info) =>
         info.Held + info.Parked == 0 && info.Bytes >= (long?)info.Settings.GetValueOrDefault("maxBytes");
 
     private static string? SettingOf(QueueResponse info, string name) => info.Settings.GetValueOrDefault(name)?.ToString();
 }
 
-/// <summary>Everything that can keep the messages of a queue from being received.</summary>
+/// <summary>The facts that are needed to explain why the messages of a queue are not received.</summary>
 /// <param name="Queue">The name of the queue.</param>
 public sealed record QueueFacts(string Queue)
 {
-    /// <summary>The option <c>--vhost</c> for commands, after a space; empty in the default virtual host.</summary>
+    /// <summary>
+    /// The text to append to a command: a space and the option <c>--vhost</c>. Empty for the default virtual host.
+    /// </summary>
     public string HostOption { get; init; } = "";
 
-    /// <summary>Null if the queue does not exist.</summary>
+    /// <summary>The counts and the settings of the queue; null if the queue does not exist.</summary>
     public QueueResponse? Info { get; init; }
 
     /// <summary>When the first held message returns if nobody settles it, as text; null if no message has a lease.</summary>

@@ -10,10 +10,13 @@ public static partial class QueueProblems
     /// <summary>A consumer is stalled if it settles nothing for this long. A shorter silence may just be a long job.</summary>
     internal const int StalledMs = 5 * 60_000;
 
-    /// <summary>A queue with fewer ready messages is not reported, even if nobody receives them.</summary>
+    /// <summary>The minimum number of ready messages for the warning that nobody receives from a queue.</summary>
     private const int UnreadMessages = 1_000;
 
-    /// <summary>HTTP workers do not subscribe, so only the time without a receive shows that they have stopped.</summary>
+    /// <summary>
+    /// How long a queue must be unused before the warning that nobody receives from it. HTTP workers do not subscribe, so only
+    /// the time since their last receive request shows that they have stopped.
+    /// </summary>
     private const int UnreadMs = 60_000;
 
     private static readonly Kind[] _kinds =
@@ -56,7 +59,10 @@ public static partial class QueueProblems
         }
     }
 
-    /// <summary>The worst queues for each kind of problem, and one line for the other queues.</summary>
+    /// <summary>
+    /// For each kind of problem, reports the worst queues one by one. If more queues have the problem, adds a line with the
+    /// total.
+    /// </summary>
     internal static IEnumerable<OverviewProblem> Summarize(IReadOnlyList<HostSurvey> hosts)
     {
         foreach (Kind kind in _kinds)

@@ -12,8 +12,11 @@ namespace RaftMQ.Broker.Status;
 /// <param name="Timestamp">When the queues were read, on the clock of <see cref="Stopwatch"/>.</param>
 internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, long Timestamp)
 {
-    /// <summary>Reads each queue and consumer once, and allocates only for problems.</summary>
-    /// <param name="logTimeMs">The current log time, if known. The engine's clock stands still while the cluster is idle.</param>
+    /// <summary>
+    /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem.
+    /// </summary>
+    /// <param name="logTimeMs">The current time on the clock of the log, if known. It is needed because the engine's clock stands
+    /// still while the cluster is idle.</param>
     public static QueueSurvey Of(QueueEngine queues, long? logTimeMs)
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
@@ -74,7 +77,7 @@ internal sealed class WorstQueues
 
     public int Count { get; private set; }
 
-    /// <summary>The queue with the most messages comes first.</summary>
+    /// <summary>The queues with the most messages, in descending order.</summary>
     public List<(QueueName Name, long Messages)> Kept { get; } = [];
 
     public void Add(QueueName name, long messages)
@@ -98,10 +101,10 @@ internal sealed class WorstQueues
 /// <param name="Timestamp">On the clock of <see cref="Stopwatch"/>.</param>
 internal sealed record Reading(MessageCounts Counts, long Timestamp)
 {
-    /// <summary>A rate over a shorter interval would be too noisy.</summary>
+    /// <summary>The minimum interval for a rate. A rate over a shorter interval would be too noisy.</summary>
     private static readonly TimeSpan _shortestInterval = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>A rate over a longer interval would not show the current traffic.</summary>
+    /// <summary>The maximum interval for a rate. A rate over a longer interval would not show the current traffic.</summary>
     private static readonly TimeSpan _longestInterval = TimeSpan.FromSeconds(10);
 
     public OverviewTotals Totals => new(
@@ -118,7 +121,7 @@ internal sealed record Reading(MessageCounts Counts, long Timestamp)
             PerSecond(Counts.Delivered - before.Counts.Delivered),
             PerSecond(Counts.Counters.Accepted - before.Counts.Counters.Accepted));
 
-        // A counter falls if its queue is deleted, or the node installs a snapshot.
+        // Never report a negative rate. A counter decreases if its queue is deleted, or if the node installs a snapshot.
         double PerSecond(long messages) => Math.Round(Math.Max(0, messages) / time.TotalSeconds, 1);
     }
 }

@@ -25,7 +25,7 @@ public sealed record CourseStatusResponse([property: AllowedValues("Leader", "Ca
 
 /// <summary>Why a request of the course API was refused, or why its outcome is unknown.</summary>
 /// <param name="Success">Always false.</param>
-/// <param name="Error">Missing in the errors that the assignment defines.</param>
+/// <param name="Error">The error. This field is missing for the errors that the course assignment defines.</param>
 public sealed record CourseErrorResponse(bool Success, CourseError? Error = null);
 
 /// <summary>The code of an error, and a message that says what is wrong and what is allowed.</summary>

@@ -22,7 +22,7 @@ public sealed record CreateBindingResponse(uint Id, bool Created);
 /// <summary>A binding from an exchange to a queue or to another exchange.</summary>
 public sealed record BindingResponse
 {
-    /// <summary>The id, which a request needs to remove the binding.</summary>
+    /// <summary>The id of the binding. It is needed to remove the binding.</summary>
     public required uint Id { get; init; }
 
     /// <summary>The exchange that the messages come from.</summary>

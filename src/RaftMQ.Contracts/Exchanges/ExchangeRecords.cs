@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace RaftMQ.Contracts;
 
 /// <summary>The settings of a new exchange.</summary>
-/// <param name="Type">How the exchange chooses bindings.</param>
+/// <param name="Type">The type, which decides how the exchange matches messages with bindings.</param>
 /// <param name="AlternateExchange">The exchange that gets the messages that match no binding.</param>
 /// <param name="AutoDelete">Whether the exchange is deleted with its last binding.</param>
 /// <param name="Internal">Whether only other exchanges can send messages to the exchange.</param>

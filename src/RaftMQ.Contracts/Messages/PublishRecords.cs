@@ -49,7 +49,7 @@ public record MessageRequest
     [Range(0d, FieldBounds.MaxDelayMs)]
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>The queue stores no second message with this id while it remembers the id.</summary>
+    /// <summary>An id for deduplication. While the queue remembers the id, it stores no other message with the same id.</summary>
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? DeduplicationId { get; init; }
 }
@@ -57,7 +57,7 @@ public record MessageRequest
 /// <summary>A message to publish to an exchange. Set either body or bodyBase64.</summary>
 public record ExchangeMessageRequest : MessageRequest
 {
-    /// <summary>Decides which queues get the message.</summary>
+    /// <summary>The routing key, which decides which queues get the message.</summary>
     [MaxLength(FieldBounds.MaxTextBytes), DefaultValue(""), JsonPropertyOrder(1)]
     public string? RoutingKey { get; init; }
 

@@ -15,17 +15,19 @@ public sealed record ReceiveMessagesRequest(
     [property: Range(0, 60_000)] int WaitMs = 0,
     bool AutoAccept = false)
 {
-    /// <summary>Also the default of the outcome "extend".</summary>
+    /// <summary>The default visibility timeout, both for a receive request and for the outcome "extend".</summary>
     public const long DefaultVisibilityTimeoutMs = 30_000;
 }
 
 /// <summary>The received messages; none if the queue is empty.</summary>
 public sealed record ReceiveResponse(IReadOnlyList<ReceivedMessageResponse> Messages);
 
-/// <summary>Messages that stay in their queue: at most 1 MiB, unless a single message is larger.</summary>
+/// <summary>
+/// The peeked messages, which stay in their queue. Together they have at most 1 MiB, unless a single message is larger.
+/// </summary>
 public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages);
 
-/// <summary>What received and peeked messages have in common.</summary>
+/// <summary>The fields that received and peeked messages have in common.</summary>
 public abstract record MessageResponse
 {
     /// <summary>The id that the cluster returned to the publisher.</summary>
@@ -96,7 +98,7 @@ public sealed record PeekedMessageResponse : MessageResponse
 }
 
 /// <summary>How often a queue has dead-lettered a message for one reason.</summary>
-/// <param name="FirstMs">The first time, in milliseconds since 1970.</param>
+/// <param name="FirstMs">When the queue first dead-lettered the message for this reason, in milliseconds since 1970.</param>
 public sealed record DeathResponse(
     string Queue, [property: AllowedValues("expired", "rejected", "failures", "queue-full")] string Reason, long Count,
     long FirstMs);

@@ -11,7 +11,9 @@ public sealed record SetPolicyRequest
     [MaxLength(FieldBounds.MaxTextBytes)]
     public required string Pattern { get; init; }
 
-    /// <summary>If several policies match a queue, the highest priority applies.</summary>
+    /// <summary>
+    /// The priority of the policy. If several policies match a queue, the one with the highest priority applies.
+    /// </summary>
     [Range(0, FieldBounds.MaxPolicyPriority), DefaultValue(0)]
     public int Priority { get; init; }
 
@@ -34,7 +36,9 @@ public sealed record PolicyResponse
     /// <summary>True in a policy of the management API, whose pattern is a regular expression; otherwise missing.</summary>
     public bool? IsRegex { get; init; }
 
-    /// <summary>If several policies match a queue, the highest priority applies.</summary>
+    /// <summary>
+    /// The priority of the policy. If several policies match a queue, the one with the highest priority applies.
+    /// </summary>
     public required int Priority { get; init; }
 
     /// <summary>The settings that the queues get.</summary>

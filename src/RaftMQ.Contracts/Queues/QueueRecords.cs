@@ -21,7 +21,8 @@ public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 /// <param name="Accepted">Messages accepted since the queue was created.</param>
 /// <param name="Expired">Messages expired since the queue was created.</param>
 /// <param name="Dropped">Messages dropped from the full queue since it was created.</param>
-/// <param name="Moved">Dead letters and redrives to the source since the queue was created.</param>
+/// <param name="Moved">Messages moved to another queue since the queue was created: as dead letters, or by a redrive to their
+/// source.</param>
 /// <param name="Policy">The policy that applies to the queue.</param>
 public sealed record QueueResponse(
     string Queue, long Ready, long Held, long Delayed, long Parked, long Bytes, int Consumers,

@@ -23,5 +23,5 @@ public sealed record TokenResponse(string Id, string User, string Description, l
 public sealed record TokenListResponse(IReadOnlyList<TokenResponse> Tokens);
 
 /// <summary>The token of a login.</summary>
-/// <param name="Token">Null if the request has no password of a stored user.</param>
+/// <param name="Token">The token; null unless the request was authenticated with the password of a stored user.</param>
 public sealed record LoginResponse([property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Token);

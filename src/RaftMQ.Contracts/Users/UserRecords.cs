@@ -8,7 +8,10 @@ namespace RaftMQ.Contracts;
 public sealed record SetUserRequest(
     string? Password = null, [property: AllowedValues("none", "monitor", "operator", "admin")] string? Role = null);
 
-/// <summary>What a user may do in a virtual host. Each field is a regular expression for names; empty matches none.</summary>
+/// <summary>
+/// The permissions of a user in a virtual host. Each field is a regular expression for names. An empty expression matches no
+/// name.
+/// </summary>
 /// <param name="Configure">The queues and exchanges that the user may create, change and delete.</param>
 /// <param name="Write">The queues and exchanges that the user may send to.</param>
 /// <param name="Read">The queues and exchanges that the user may receive from.</param>
@@ -20,7 +23,7 @@ public sealed record UserResponse(
     string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, bool HasPassword,
     IReadOnlyList<PermissionResponse> Permissions);
 
-/// <summary>The patterns of a user in one virtual host.</summary>
+/// <summary>The permissions of a user in one virtual host, as regular expressions for names.</summary>
 public sealed record PermissionResponse(string Vhost, string Configure, string Write, string Read);
 
 /// <summary>All stored users.</summary>

@@ -26,7 +26,8 @@ public sealed record UserLimitsResponse(string User, IReadOnlyList<LimitUsageRes
 /// <param name="Name">For example maxQueues.</param>
 /// <param name="Used">The usage in the whole cluster.</param>
 /// <param name="Limit">Null for no limit.</param>
-/// <param name="Share">The most that the limit of the cluster allows now; null if the cluster has no such limit.</param>
+/// <param name="Share">The maximum amount that the virtual host may now use under the limit of the cluster; null if the cluster
+/// has no such limit.</param>
 public sealed record LimitUsageResponse(
     string Name, long Used,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] long? Limit,
