@@ -18,21 +18,21 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
 
     public CancellationToken Cancellation { get; } = cancellation;
 
-    /// <summary>A required value of the command line.</summary>
+    /// <summary>Returns the value of a required argument of the command line.</summary>
     public T Get<T>(Argument<T> argument) => Arguments.GetRequiredValue(argument);
 
     /// <inheritdoc cref="Get{T}(Argument{T})"/>
     public T? Get<T>(Option<T> option) => Arguments.GetValue(option);
 
-    /// <summary>Prints a response as JSON, or else a text.</summary>
+    /// <summary>Prints the response as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     /// <exception cref="CommandFailedException">The request has failed.</exception>
     public void Print(ApiReply reply, string text) => Print(reply.Required(), text);
 
-    /// <summary>Prints JSON that the command has put together, or else a text.</summary>
+    /// <summary>Prints an object that the command has built, if <c>--json</c> is given. Otherwise prints the text.</summary>
     public void Print(JsonObject json, string text) => Print(ApiJson.ElementOf(json), text);
 
-    /// <summary>Prints a response as JSON, or else a table.</summary>
-    /// <param name="nothing">What a terminal shows if the table is empty.</param>
+    /// <summary>Prints the response as JSON if <c>--json</c> is given. Otherwise prints the table.</summary>
+    /// <param name="nothing">The text that a terminal shows instead of an empty table.</param>
     /// <exception cref="CommandFailedException">The request has failed.</exception>
     public void Print(ApiReply reply, Table table, string nothing)
     {

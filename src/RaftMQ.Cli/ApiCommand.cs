@@ -7,7 +7,9 @@ namespace RaftMQ.Cli;
 /// <summary>The shared parts of commands that send requests to a node.</summary>
 internal static class ApiCommand
 {
-    /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
+    /// <summary>
+    /// Adds the shared options, and sets the action of the command. The exit code is 0 unless the action throws.
+    /// </summary>
     public static Command Runs(this Command command, Func<ApiCall, Task> act, bool inVirtualHost = true) => command.Runs(
         async call =>
         {

@@ -108,8 +108,8 @@ internal static class CommandLine
     }
 
     /// <summary>
-    /// The library treats an unknown option as an argument, for example as the text of a message. After <c>--</c> everything is
-    /// an argument.
+    /// Returns the first unknown option, or null. The parser library would treat an unknown option as an argument, for example as
+    /// the text of a message. After <c>--</c> everything is an argument.
     /// </summary>
     private static string? UnknownOption(ParseResult parsed) =>
         parsed.CommandResult.Command.Subcommands.Count > 0 ? null
@@ -133,7 +133,7 @@ internal static class CommandLine
             + (ConfigurationKeys.IsNear(unknown, nearest) ? $"; the nearest known name is \"{nearest}\"" : "");
     }
 
-    /// <summary>The missing options and arguments. The library would name only one of them.</summary>
+    /// <summary>Returns the names of all missing options and arguments. The parser library would name only one of them.</summary>
     private static IEnumerable<string> Missing(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
@@ -144,7 +144,9 @@ internal static class CommandLine
                 .Select(option => option.Name));
     }
 
-    /// <summary>Finds an option or argument that is empty. No empty value is allowed.</summary>
+    /// <summary>
+    /// Returns the name of an option or argument whose value is empty, or null. Empty values are never allowed.
+    /// </summary>
     private static string? Empty(ParseResult parsed) =>
         parsed.CommandResult.Children.FirstOrDefault(given => given.Tokens.Any(token => token.Value.Length == 0)) switch
         {

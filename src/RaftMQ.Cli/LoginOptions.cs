@@ -77,7 +77,8 @@ internal sealed class LoginOptions
             (null, { } file) => ClientVariables.Read(ClientVariables.User) is { } user ? PasswordOf(user, file)
                 : throw Wrong($"{PasswordFile} is for the login, and no user is named; give --user NAME"),
 
-            // A node prefers the header to a certificate. But an option overrides variables.
+            // If the certificate is given as an option, ignore the login in the environment variables. Options override
+            // variables, but a node would prefer the Authorization header to the certificate.
             _ => arguments.GetValue(_certificate) is null ? ClientVariables.ReadAuthorization() : null,
         };
 

@@ -4,7 +4,7 @@ using RaftMQ.Server.Hosting;
 OwnerOnly.Apply();
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 
-// Otherwise the runtime writes the exception, and a process whose output nobody reads never ends.
+// Report the exception and exit. The runtime's own handler would block forever if nobody reads standard error.
 AppDomain.CurrentDomain.UnhandledException += (_, damage) => Environment.Exit(CommandLine.Report(damage.ExceptionObject).Value);
 
 int exitCode = await CommandLine.RunAsync(args);

@@ -5,7 +5,7 @@ namespace RaftMQ.Cli;
 /// <summary>Reads a password or a passphrase from the file that an option names.</summary>
 internal static class SecretFile
 {
-    /// <summary>More than any valid secret has.</summary>
+    /// <summary>The maximum number of characters that are read from the file. Every valid secret is shorter.</summary>
     private const int MaxCharacters = 1_024;
 
     /// <exception cref="CommandFailedException">The file cannot be read, or its first line is empty or too long.</exception>

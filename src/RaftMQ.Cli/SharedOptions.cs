@@ -68,8 +68,10 @@ internal static class SharedOptions
         },
     };
 
-    /// <summary>A number with limits; null if it is not given.</summary>
-    /// <param name="description">What it counts.</param>
+    /// <summary>
+    /// Creates an option whose value is a whole number in a range. The value is null if the option is not given.
+    /// </summary>
+    /// <param name="description">The help text of the option.</param>
     /// <param name="help">The name of the value in the help.</param>
     /// <param name="max">The maximum; the minimum is 1.</param>
     public static Option<int?> Number(string name, string description, string help, int max) => new(name)
@@ -109,14 +111,14 @@ internal static class SharedOptions
     };
 
     /// <summary><c>--client HOST:PORT</c></summary>
-    /// <param name="description">Who uses the address.</param>
+    /// <param name="description">The help text of the option.</param>
     public static Option<string> Client(string description) => Address("--client", description, Settings.ClientAddress);
 
     /// <summary><c>--peer HOST:PORT</c></summary>
-    /// <param name="description">Who uses the address.</param>
+    /// <param name="description">The help text of the option.</param>
     public static Option<string> Peer(string description) => Address("--peer", description, Settings.PeerAddress);
 
-    /// <summary>The id of a node.</summary>
+    /// <summary>Creates an argument whose value is the id of a node.</summary>
     public static Argument<uint> Node(string name, string description) => new(name)
     {
         Description = description,

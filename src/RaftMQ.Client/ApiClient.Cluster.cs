@@ -9,13 +9,18 @@ namespace RaftMQ.Client;
 // change is retried while there is no leader or its outcome is unknown.
 public sealed partial class ApiClient
 {
-    /// <summary>A node waits ten seconds for a change by default. The rest of the retry time is for another leader.</summary>
+    /// <summary>
+    /// The timeout of one attempt to change the cluster. It is longer than the ten seconds that a node waits by default, and
+    /// leaves time to retry with another leader.
+    /// </summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(13);
 
-    /// <summary>Adds to a problem why the cluster in a report has no leader.</summary>
+    /// <summary>A function that extends an error message with the reason why the cluster in the report has no leader.</summary>
     public Func<string, ClusterReport, string> ExplainNoLeader { get; init; } = (problem, _) => problem;
 
-    /// <summary>After a cancelled request: the silent node that the search was waiting for, in words; otherwise null.</summary>
+    /// <summary>
+    /// After a cancelled request: a text that names the node that the search for the leader was waiting for. Otherwise null.
+    /// </summary>
     public string? AwaitedNode => Search.Awaited;
 
     private LeaderSearch Search => field ??= new LeaderSearch(this, nodes, report);
@@ -23,11 +28,11 @@ public sealed partial class ApiClient
     /// <summary>Returns the report of the leader, or of another node if there is no reachable leader.</summary>
     public Task<FoundNode> FindLeaderAsync(CancellationToken cancellation) => Search.FindAsync(cancellation);
 
-    /// <summary>Returns the members, as the leader or else another node knows them.</summary>
+    /// <summary>Returns the leader's report of the members, or the report of another node if no leader can be reached.</summary>
     public async Task<ClusterReport> GetClusterAsync(CancellationToken cancellation) =>
         (await FindLeaderAsync(cancellation)).Report;
 
-    /// <summary>Returns the members before a change.</summary>
+    /// <summary>Returns the members within a deadline. Commands call this method before they request a change.</summary>
     public async Task<ClusterReport> GetClusterAsync(Deadline deadline, CancellationToken cancellation)
     {
         using CancellationTokenSource limit = deadline.Link(cancellation);
@@ -57,10 +62,10 @@ public sealed partial class ApiClient
         new Deadline(MaxRetrySeconds), null, cancellation);
 
     /// <summary>
-    /// Transfers leadership. Without a successor, a retry would transfer leadership again. So that request is done as soon as the
-    /// leader has changed.
+    /// Transfers leadership. A request without a successor is not idempotent: a retry would transfer leadership again. So such a
+    /// request counts as done as soon as the leader has changed.
     /// </summary>
-    /// <param name="successor">Null for the node with the most complete log.</param>
+    /// <param name="successor">The id of the new leader; null to choose the node with the most complete log.</param>
     public Task TransferLeadershipAsync(uint? successor, CancellationToken cancellation)
     {
         uint? first = null;
@@ -74,8 +79,14 @@ public sealed partial class ApiClient
         ClusterLimitValues changes, CancellationToken cancellation) =>
         new(await SendToLeaderAsync(LimitsRequest("cluster", changes), new Deadline(MaxRetrySeconds), null, cancellation));
 
-    /// <summary>Retries a request until the cluster has started to execute it, for 1 to 30 seconds.</summary>
-    /// <param name="isDoneUnder">For a request that is not idempotent: whether the request is done if this node leads.</param>
+    /// <summary>
+    /// Sends a request to the leader, and retries until the cluster has started to execute the request. The deadline is limited
+    /// to between 1 and 30 seconds.
+    /// </summary>
+    /// <param name="isDoneUnder">
+    /// Only for a request that is not idempotent. Gets the id of the current leader, and returns whether the request counts as
+    /// done.
+    /// </param>
     private async Task<ApiReply> SendToLeaderAsync(
         ApiRequest request, Deadline deadline, Func<uint, bool>? isDoneUnder, CancellationToken cancellation)
     {
@@ -120,7 +131,7 @@ public sealed partial class ApiClient
             return new ApiReply(ReplyKind.Done, default);
         }
 
-        // To the address that has responded. The address of the leader in the report may be wrong or old.
+        // Send to the address at which the node has responded. The leader's address in the report may be wrong or outdated.
         ApiReply reply = await SendOnceAsync(found.Url, request, cancellation);
         string problem = reply.Status is { } status ? ErrorText.Of(reply.Error) ?? $"the cluster responded {(int)status}"
             : reply.Problem;
@@ -139,18 +150,21 @@ public sealed partial class ApiClient
     }
 
     /// <summary>
-    /// A leader that other nodes name, but that does not respond. Either the leader has just failed and an election will follow,
-    /// or its client address is wrong.
+    /// Tracks a leader that other nodes report, but that does not respond. Either the leader has just failed and an election will
+    /// follow, or its client address is wrong.
     /// </summary>
     private sealed class UnreachedLeader
     {
-        /// <summary>Longer than other nodes name a failed leader. A normal election takes a tenth of this time.</summary>
+        /// <summary>
+        /// The minimum time to wait for an election. Followers stop reporting a failed leader within this time: a normal election
+        /// takes a tenth of it.
+        /// </summary>
         private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(2);
 
         private (uint? Leader, ulong Term) _which;
         private long _since;
 
-        /// <summary>Whether the same leader has been named for longer than an election takes.</summary>
+        /// <summary>Whether the nodes have reported the same unreachable leader for longer than an election takes.</summary>
         public bool IsExhausted(FoundNode found)
         {
             (uint? Leader, ulong Term) now = found.Unreached is null ? default : (found.Report.Leader, found.Report.Term);
@@ -173,7 +187,7 @@ public sealed record Deadline(int Seconds)
     /// <summary>The time until the deadline; negative after the deadline.</summary>
     public double SecondsLeft => Seconds - Stopwatch.GetElapsedTime(_began).TotalSeconds;
 
-    /// <summary>Cancels a step at the deadline, but gives its first attempt at least one second.</summary>
+    /// <summary>Returns a token source that is cancelled at the deadline, but after one second at the earliest.</summary>
     public CancellationTokenSource Link(CancellationToken cancellation)
     {
         var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

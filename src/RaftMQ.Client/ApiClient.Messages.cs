@@ -24,17 +24,24 @@ public sealed partial class ApiClient
             new(HttpMethod.Post, destination.Path, MessageEncoder.Encode(properties, bodies)) { IsIdempotent = false },
             cancellation);
 
-    /// <summary>Receives messages. The caller holds them until it settles them or the visibility timeout ends.</summary>
+    /// <summary>
+    /// Receives messages. No other consumer gets the messages until the caller settles them or the visibility timeout ends.
+    /// </summary>
     public Task<ApiReply<ReceiveResponse>> ReceiveAsync(
         string queue, ReceiveMessagesRequest request, CancellationToken cancellation) =>
         SendAsync<ReceiveResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/receive", ApiJson.Utf8(request)), cancellation);
 
-    /// <summary>Settles received messages. After a stale receipt, the results are in <see cref="ApiReply.Error"/>.</summary>
+    /// <summary>
+    /// Settles received messages. If a receipt is stale, the request fails, and the result of each message is in
+    /// <see cref="ApiReply.Error"/>.
+    /// </summary>
     public Task<ApiReply<SettleResponse>> SettleAsync(
         string queue, SettleMessagesRequest request, CancellationToken cancellation) =>
         SendAsync<SettleResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/settle", ApiJson.Utf8(request)), cancellation);
 
-    /// <summary>Reads the first messages in a state, and changes nothing.</summary>
+    /// <summary>
+    /// Reads the first messages that are in the given state, such as ready or parked. The queue does not change.
+    /// </summary>
     public Task<ApiReply<PeekResponse>> PeekAsync(
         string queue, string state, int limit, int maxBodyBytes, CancellationToken cancellation) =>
         SendAsync<PeekResponse>(

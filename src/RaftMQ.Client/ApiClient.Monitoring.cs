@@ -6,7 +6,9 @@ namespace RaftMQ.Client;
 // The overview and the connections of all nodes.
 public sealed partial class ApiClient
 {
-    /// <summary>A node responds within a second, even if other nodes hang.</summary>
+    /// <summary>
+    /// The request for the overview. Its timeout is short, because a node responds within a second even if other nodes hang.
+    /// </summary>
     private static readonly ApiRequest OverviewRequest = new(HttpMethod.Get, "overview") { Timeout = TimeSpan.FromSeconds(5) };
 
     /// <summary>The index of the node that has sent the last overview.</summary>
@@ -35,21 +37,21 @@ public sealed partial class ApiClient
         throw new CommandFailedException(ExitCode.ClusterRefused, problem);
     }
 
-    /// <summary>Lists the AMQP connections that have a text in their id, address, name, user or virtual host.</summary>
+    /// <summary>Lists the AMQP connections whose id, address, name, user or virtual host contains the search text.</summary>
     public Task<ApiReply<ConnectionList>> ListConnectionsAsync(string search, int limit, CancellationToken cancellation) =>
         SendAsync<ConnectionList>(
             new(HttpMethod.Get, $"connections?limit={limit}&search={Uri.EscapeDataString(search)}"), cancellation);
 
     /// <summary>Closes an AMQP connection, or only one of its channels.</summary>
     /// <param name="id">The id or the session of the connection.</param>
-    /// <param name="reason">What the client is told; null for the default.</param>
+    /// <param name="reason">The reason that is sent to the AMQP client; null for the default.</param>
     public Task<ApiReply<EmptyResponse>> CloseConnectionAsync(
         string id, ushort? channel, string? reason, CancellationToken cancellation)
     {
         string part = channel is null ? "" : $"/channels/{channel}";
         string query = reason is null ? "" : $"?reason={Uri.EscapeDataString(reason)}";
 
-        // After a restart of its node, a session may mean another connection.
+        // Closing by session is not retried: after a restart of the node, the same session may identify another connection.
         bool isSession = id.Count('-') == 1;
         return SendAsync<EmptyResponse>(
             new(HttpMethod.Delete, $"connections/{Segment(id)}{part}{query}") { IsIdempotent = !isSession }, cancellation);

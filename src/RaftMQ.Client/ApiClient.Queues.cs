@@ -96,11 +96,13 @@ public sealed partial class ApiClient
     public Task<ApiReply<PolicyResponse>> GetPolicyAsync(string policy, CancellationToken cancellation) =>
         SendAsync<PolicyResponse>(new(HttpMethod.Get, $"policies/{Segment(policy)}"), cancellation);
 
-    /// <summary>Deletes a policy. Its queues get their own settings back.</summary>
+    /// <summary>Deletes a policy. The queues that matched the policy use their own settings again.</summary>
     public Task<ApiReply<EmptyResponse>> DeletePolicyAsync(string policy, CancellationToken cancellation) =>
         SendAsync<EmptyResponse>(new(HttpMethod.Delete, $"policies/{Segment(policy)}"), cancellation);
 
-    /// <summary>Reads all pages of a list. The reply has all items, and no other field.</summary>
+    /// <summary>
+    /// Reads all pages of a list, and merges them into one reply. The reply contains the items, and no other field.
+    /// </summary>
     /// <param name="list">The path of the list, and its name in a response.</param>
     /// <exception cref="CommandFailedException">A page cannot be read.</exception>
     private async Task<ApiReply<T>> ListAsync<T>(

@@ -16,15 +16,15 @@ public sealed partial class ApiClient
         SendAsync<UserResponse>(new(HttpMethod.Get, UserPath(user)), cancellation);
 
     /// <summary>
-    /// Creates a user. The caller has checked that the user does not exist. So if a retry finds the user, the first attempt has
-    /// created that user.
+    /// Creates a user. The caller has checked that the user does not exist. So if a retry finds the user, this method assumes
+    /// that the first attempt has created the user.
     /// </summary>
     public async Task<ApiReply<UserResponse>> CreateUserAsync(string user, SetUserRequest fields, CancellationToken cancellation)
     {
         ApiReply<UserResponse> reply =
             await SendAsync<UserResponse>(new(HttpMethod.Put, UserPath(user), ApiJson.Utf8(fields)), cancellation);
 
-        // Another administrator may have been faster. The change makes sure that the password is ours.
+        // Another administrator may have created the user in between. So change the user, to make sure that it has our password.
         return reply.FollowsUnknown && reply.Is(Reason.UserExists)
             ? await ChangeUserAsync(user, fields, cancellation) with { FollowsUnknown = true }
             : reply;
@@ -43,7 +43,7 @@ public sealed partial class ApiClient
             patterns is null ? DeletionWithoutKey(path) : new(HttpMethod.Put, path, ApiJson.Utf8(patterns)), cancellation);
     }
 
-    /// <summary>Deletes a user. A user that is missing at a retry counts as deleted.</summary>
+    /// <summary>Deletes a user. If a retry finds no such user, the deletion counts as successful.</summary>
     public Task<ApiReply> DeleteUserAsync(string user, CancellationToken cancellation) =>
         DeleteAccountAsync(UserPath(user), cancellation);
 
@@ -60,7 +60,7 @@ public sealed partial class ApiClient
             new(HttpMethod.Post, "tokens", ApiJson.Utf8(token)) { IsIdempotent = false }, cancellation);
     }
 
-    /// <summary>Revokes a token. A token that is missing at a retry counts as revoked.</summary>
+    /// <summary>Revokes a token. If a retry finds no such token, the revocation counts as successful.</summary>
     public Task<ApiReply> RevokeTokenAsync(string id, CancellationToken cancellation) =>
         DeleteAccountAsync($"tokens/{Segment(id)}", cancellation);
 
@@ -95,7 +95,10 @@ public sealed partial class ApiClient
         ? new(HttpMethod.Get, $"{owner}/limits")
         : new(HttpMethod.Patch, $"{owner}/limits", ApiJson.Utf8(changes));
 
-    /// <summary>Has an empty body: if a connection ends, HttpClient silently retries a request without a body.</summary>
+    /// <summary>
+    /// Builds a DELETE request without an idempotency key. The request has an empty body, because HttpClient silently retries a
+    /// request without a body if the connection ends.
+    /// </summary>
     private static ApiRequest DeletionWithoutKey(string path) =>
         new(HttpMethod.Delete, path, ReadOnlyMemory<byte>.Empty) { Key = null };
 

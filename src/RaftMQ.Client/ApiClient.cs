@@ -18,23 +18,26 @@ namespace RaftMQ.Client;
 public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
     : IDisposable
 {
-    /// <summary>How long a request is retried at most. An election takes far less.</summary>
+    /// <summary>The maximum time for which a request is retried. An election takes far less.</summary>
     public const int MaxRetrySeconds = 30;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<string, HttpClient> _httpByScheme = [];
 
-    /// <summary>The nodes that have responded before. Waiting for any other node does not help.</summary>
+    /// <summary>The nodes that have responded at least once. Only requests to these nodes are retried.</summary>
     private readonly HashSet<Uri> _responded = [];
 
     /// <summary>The virtual host of all requests; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
 
-    /// <summary>What the user can do if no node responds.</summary>
+    /// <summary>The advice that is added to the error message if no node responds.</summary>
     public string Advice { get; init; } = "name another node with --url";
 
-    /// <summary>Requires that a new password or token may be sent or received.</summary>
+    /// <summary>
+    /// Requires that the connection is safe for a new password or token: it uses TLS or loopback, or the user has allowed clear
+    /// text.
+    /// </summary>
     /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
     public void RequirePrivate() => credentials.RequirePrivate(nodes[0]);
 
@@ -96,11 +99,11 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         }
     }
 
-    /// <summary>For example <c>http://10.0.0.1:8080</c>.</summary>
+    /// <summary>Returns the scheme, host and port of a node, for example <c>http://10.0.0.1:8080</c>.</summary>
     internal static string AuthorityOf(Uri node) => node.GetLeftPart(UriPartial.Authority);
 
     /// <summary>The only retry loop. A success and a refusal are never retried.</summary>
-    /// <param name="seconds">The time limit that the user is told. The caller enforces the limit.</param>
+    /// <param name="seconds">The time limit, only for the message to the user. The caller enforces the limit.</param>
     private async Task<ApiReply> RetryAsync(
         Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation)
     {
@@ -126,7 +129,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>
         new(wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default, $"cannot connect to {AuthorityOf(node)}: {why}");
 
-    /// <summary>Adds what the user can do, if the node has not responded.</summary>
+    /// <summary>Adds advice for the user to the error message of a reply, if the node has not responded.</summary>
     private ApiReply WithAdvice(ApiReply reply, Uri node)
     {
         if (reply.Status is not null || reply.Kind == ReplyKind.Refused)
@@ -134,7 +137,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             return reply;
         }
 
-        // The address and the scheme of a node that has responded before are right.
+        // The node has responded before, so its address and scheme are right. Replace the text that suggests checking them.
         if (reply is { Kind: ReplyKind.Unknown, HasTimedOut: false } && _responded.Contains(node))
         {
             reply = NoResponse(node, wasSent: true, "the connection ended early");

@@ -10,10 +10,12 @@ namespace RaftMQ.Client;
 /// <summary>Writes and reads the JSON of the API.</summary>
 public static class ApiJson
 {
-    /// <summary>Escapes little, because a message may be mostly text that is not English.</summary>
+    /// <summary>The writer options. They escape few characters, because a message may consist mostly of non-ASCII text.</summary>
     internal static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>No field of a response is required, because an older node may not send it.</summary>
+    /// <summary>
+    /// The serializer options. They treat every field of a response as optional, because an older node may not send it.
+    /// </summary>
     private static readonly JsonSerializerOptions Options = new(ContractJson.Default.Options)
     {
         Encoder = Writing.Encoder,
@@ -26,10 +28,10 @@ public static class ApiJson
         }),
     };
 
-    /// <summary>The same object, read-only.</summary>
+    /// <summary>Converts a JSON object to a read-only element.</summary>
     public static JsonElement ElementOf(JsonObject value) => JsonElement.Parse(Utf8(value).Span);
 
-    /// <summary>Parses a text. The result is undefined if the text is not JSON.</summary>
+    /// <summary>Parses JSON. Returns an element of the kind <c>Undefined</c> if the text is not JSON.</summary>
     public static JsonElement Parse(string text) => Parse(Encoding.UTF8.GetBytes(text));
 
     internal static JsonElement Parse(ReadOnlyMemory<byte> text)
@@ -57,7 +59,7 @@ public static class ApiJson
 
     internal static ReadOnlyMemory<byte> Utf8<T>(T request) => JsonSerializer.SerializeToUtf8Bytes(request, TypeOf<T>());
 
-    /// <summary>Returns null if the JSON has another format.</summary>
+    /// <summary>Deserializes a JSON object. Returns null if the JSON does not match the type.</summary>
     /// <param name="type">Needed only for a record that <see cref="ContractJson"/> does not have.</param>
     internal static T? TryRead<T>(JsonElement json, JsonTypeInfo<T>? type = null)
         where T : class

@@ -28,7 +28,7 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// <summary>The error in the body; null if the body has no error.</summary>
     public ProblemResponse? Error { get; private init; }
 
-    /// <summary>Whether an earlier attempt may have been executed.</summary>
+    /// <summary>Whether an earlier attempt of this request had an unknown outcome, and so may have been executed.</summary>
     public bool FollowsUnknown { get; init; }
 
     /// <summary>The exit code of a command that fails because of this reply.</summary>
@@ -40,7 +40,9 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// <summary>Whether the request has failed, but this attempt or an earlier attempt may have an effect.</summary>
     public bool IsUncertain => Kind == ReplyKind.Unknown || (Kind != ReplyKind.Done && FollowsUnknown);
 
-    /// <summary>Null if there is no response, or if the login or a certificate was refused.</summary>
+    /// <summary>
+    /// The HTTP status of the response; null if there is no response, or if the login or a certificate was refused.
+    /// </summary>
     internal HttpStatusCode? Status { get; private init; }
 
     internal bool HasTimedOut { get; init; }
@@ -59,7 +61,10 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
         : throw new CommandFailedException(
             ExitCode, IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
 
-    /// <summary>The outcome and the problem. The generated text would read <see cref="ApiReply{T}.Value"/>.</summary>
+    /// <summary>
+    /// Returns the outcome and the problem. The compiler's version would read <see cref="ApiReply{T}.Value"/>, which throws after
+    /// a failure.
+    /// </summary>
     public sealed override string ToString() => $"{Kind} {Problem}";
 
     internal static ApiReply Of(HttpStatusCode status, bool hasRetryAfter, JsonElement json, string node)

@@ -7,11 +7,11 @@ public static class ConnectionText
 {
     private const string Question = "is it the address for clients?";
 
-    /// <summary>The reason if a connection was not ready in time.</summary>
+    /// <summary>Returns the error text for a connect timeout.</summary>
     public static string TimeoutOf(Uri url) =>
         $"it accepts no connection within {ClientCredentials.ConnectTimeoutOf(url).TotalSeconds} s";
 
-    /// <summary>The reason for a failed request, and what the user can check.</summary>
+    /// <summary>Returns the reason why a request has failed, with advice on what the user can check.</summary>
     public static string Of(HttpRequestException failure, Uri url, ClientCredentials credentials)
     {
         if (failure.HttpRequestError == HttpRequestError.SecureConnectionError)

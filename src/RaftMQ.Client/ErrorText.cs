@@ -8,7 +8,10 @@ public static partial class ErrorText
 {
     private const int MaxCharacters = 1_000;
 
-    /// <summary>The advice in an error names HTTP requests. A terminal shows the matching commands instead.</summary>
+    /// <summary>
+    /// Replacements for the advice in an error. The advice names HTTP requests, and a terminal shows the matching commands
+    /// instead.
+    /// </summary>
     private static readonly (string Request, string Command)[] Commands =
     [
         ("PUT /v1/queues/", "raftmq queue create "),
@@ -22,7 +25,7 @@ public static partial class ErrorText
         ("GET /v1/cluster", "raftmq cluster status"),
     ];
 
-    /// <summary>What happened and what to do, without control characters; null if the error has no text.</summary>
+    /// <summary>Formats an error as one line without control characters; null if the error has no text.</summary>
     public static string? Of(ProblemResponse? problem)
     {
         string text = string.Join("; ", new[] { problem?.Title, problem?.Detail }.OfType<string>().Select(PartOf));
@@ -45,7 +48,7 @@ public static partial class ErrorText
     {
         string part = text.TrimEnd('.');
 
-        // Not the G of "GET /v1/cluster".
+        // Make the first letter lower case, unless the word is in capitals, as in "GET /v1/cluster".
         return part.Length > 1 && !char.IsUpper(part[1]) ? $"{char.ToLowerInvariant(part[0])}{part.AsSpan(1)}" : part;
     }
 

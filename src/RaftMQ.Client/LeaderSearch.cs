@@ -19,13 +19,15 @@ public sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
 
 /// <summary>
 /// Finds the leader, because only the leader knows the progress of the other members (docs/decisions/0039). The search starts
-/// with the given nodes and continues with the members in their reports. The first node that responds decides which cluster is
-/// meant: another cluster may use the address of a former member.
+/// with the given nodes and continues with the members in their reports. The search accepts only nodes of the same cluster as the
+/// first node that responds, because another cluster may use the address of a former member.
 /// </summary>
 /// <param name="report">Receives one line for each node of another cluster.</param>
 internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Action<string> report)
 {
-    /// <summary>A report with the maximum number of members is much smaller.</summary>
+    /// <summary>
+    /// The maximum size of a response in bytes. Even a report with the maximum number of members is much smaller.
+    /// </summary>
     public const int MaxResponseBytes = 1024 * 1024;
 
     private static readonly ApiRequest ReportRequest = new(HttpMethod.Get, "cluster")
@@ -52,7 +54,10 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     private string? _clusterId;
     private bool _isLoggedIn;
 
-    /// <summary>If the search was cancelled after a member had responded: which node was silent. Otherwise null.</summary>
+    /// <summary>
+    /// A text that names the node that did not respond. It is set only if the search was cancelled after another member had
+    /// responded.
+    /// </summary>
     public string? Awaited { get; private set; }
 
     /// <exception cref="CommandFailedException">No node can be reached.</exception>
@@ -85,7 +90,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
                 return found;
             }
 
-            // A removed node, or a node without a leader, still knows other members.
+            // This node is not the leader. Try the members in its report next, starting with the leader that the report names.
             follower ??= found;
             Array.ForEach([.. _known.OrderByDescending(member => member == found.Leader)], next.Enqueue);
         }
@@ -97,7 +102,10 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
 
     private static Uri RootOf(Uri node) => new(node, "/");
 
-    /// <summary>Reads the report of a node and remembers its members. Returns null after recording why that failed.</summary>
+    /// <summary>
+    /// Reads the report of a node and remembers its members. After a failure, adds the reason to <paramref name="failures"/> and
+    /// returns null.
+    /// </summary>
     private async Task<FoundNode?> TryAsync(Uri url, Dictionary<Uri, string> failures, CancellationToken cancellation)
     {
         try
@@ -169,7 +177,10 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         : failures.TryGetValue(found.Leader, out string? why) ? found with { Unreached = $"{why}; {AdviceFor(found.Report)}" }
         : found;
 
-    /// <summary>Trying another member does not help. The user must correct the address of the leader.</summary>
+    /// <summary>
+    /// Returns the advice for a leader that cannot be reached. Trying another member does not help: the user must correct the
+    /// address of the leader.
+    /// </summary>
     private string AdviceFor(ClusterReport cluster) =>
         $"if node {cluster.Leader} has moved, tell the cluster its new addresses: "
         + $"raftmq cluster move {cluster.Leader} --client HOST:PORT --peer HOST:PORT, with --url {_first.Scheme}:// and the new "

@@ -30,8 +30,9 @@ internal static class MessageEncoder
         });
 
     /// <summary>
-    /// JSON writes a control character as six bytes. Base64 needs four bytes for three, so a long text with anything to escape is
-    /// sent in Base64. The node stores the same bytes.
+    /// Whether a body is sent as a JSON string instead of in Base64. A long text that needs any escaping is sent in Base64,
+    /// because JSON needs six bytes for a control character, and Base64 only four bytes for three. The node stores the same bytes
+    /// in both cases.
     /// </summary>
     private static bool IsSentAsText(ReadOnlySpan<byte> body) =>
         Utf8.IsValid(body)

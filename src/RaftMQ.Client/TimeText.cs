@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace RaftMQ.Client;
 
-/// <summary>Times in words, in UTC like the logs.</summary>
+/// <summary>Formats times as text, in UTC.</summary>
 public static class TimeText
 {
     /// <summary>For example <c>2027-03-25 10:00:00 UTC</c>.</summary>
     public static string Of(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
 
-    /// <summary>A time of the API, in milliseconds since 1970.</summary>
+    /// <summary>Formats a time from the API, which is in milliseconds since 1970.</summary>
     public static string Of(long unixMs) => Of(DateTimeOffset.FromUnixTimeMilliseconds(unixMs));
 }

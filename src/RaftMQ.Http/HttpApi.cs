@@ -31,7 +31,7 @@ public static class HttpApi
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!);
 
     /// <summary>Handles all requests of an application.</summary>
-    /// <param name="logger">Gets internal errors.</param>
+    /// <param name="logger">The logger for internal errors.</param>
     public static void Use(IApplicationBuilder app, HttpService service, ILogger logger)
     {
         app.Use(new ErrorMiddleware(service, logger).HandleAsync);
@@ -51,7 +51,7 @@ public static class HttpApi
         app.Run(context => throw new ProblemException(ErrorMiddleware.NotFound(context)));
     }
 
-    /// <summary>Maps all routes that the OpenAPI document describes, in its order.</summary>
+    /// <summary>Maps all routes that the OpenAPI document describes. The document lists the routes in this order.</summary>
     internal static void Map(IEndpointRouteBuilder routes)
     {
         QueueEndpoints.Map(routes);

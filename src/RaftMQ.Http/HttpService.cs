@@ -6,7 +6,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http;
 
-/// <summary>What all endpoints of a node share.</summary>
+/// <summary>The state and the services that all endpoints of a node share.</summary>
 public sealed class HttpService : IHttpLoad
 {
     /// <summary>Creates the service, and adds its load to the status of the node.</summary>
@@ -21,7 +21,7 @@ public sealed class HttpService : IHttpLoad
     /// <summary>The scheme of the client addresses of all members.</summary>
     public string Scheme { get; init; } = Uri.UriSchemeHttp;
 
-    /// <summary>Logs in the clients.</summary>
+    /// <summary>The broker, which logs in the clients and creates their sessions.</summary>
     public MessageBroker Access { get; }
 
     int IHttpLoad.ConnectionCount => Connections.Count;
@@ -44,7 +44,10 @@ public sealed class HttpService : IHttpLoad
 
     internal ListGate Lists { get; }
 
-    /// <summary>The largest JSON body. A node with little memory accepts only two bytes for each byte of a message.</summary>
+    /// <summary>
+    /// The maximum size of a JSON body in bytes. On a node with little memory, this is only about twice the size of the largest
+    /// message.
+    /// </summary>
     internal int MaxJsonBytes => HttpLimits.MaxJsonBytes(Limits, Connections.Options);
 
     /// <inheritdoc cref="MessageBroker.Limits"/>

@@ -5,7 +5,7 @@ namespace RaftMQ.Server;
 /// <summary>The version of this program.</summary>
 internal static class ProgramVersion
 {
-    /// <summary>For example <c>0.1.0</c>, without the commit that the build adds.</summary>
+    /// <summary>The version number, for example <c>0.1.0</c>, without the commit hash that the build appends.</summary>
     public static string Number { get; } =
         typeof(ProgramVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split(
             '+')[0];

@@ -30,7 +30,10 @@ internal static class BackupCommand
         return command;
     }
 
-    /// <summary>A user who gives a passphrase must not get a file in plain text.</summary>
+    /// <summary>
+    /// Returns the source of the passphrase, or null for a backup without encryption. A passphrase without <c>--encrypt</c> is an
+    /// error, because the user expects an encrypted file.
+    /// </summary>
     private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source) =>
         isEncrypted ? source
         : source.GivenBy is null ? null

@@ -20,8 +20,8 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private static readonly TimeSpan FirstResponseTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The maximum pause before a piece, for example while the node takes a snapshot. The node itself gives up earlier and then
-    /// says why.
+    /// The timeout for the next piece of the backup. The node may pause, for example while it takes a snapshot. The node's own
+    /// timeout is shorter, so the node can still report the reason.
     /// </summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(70);
 
@@ -93,7 +93,9 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private Task<HttpResponseMessage> GetAsync(string path, CancellationToken cancellation) =>
         _http.GetAsync(new Uri(node, path), HttpCompletionOption.ResponseHeadersRead, cancellation);
 
-    /// <summary>Waits for the node. If the node does not respond, the error says why and what to do.</summary>
+    /// <summary>
+    /// Runs one step of the download with a timeout. If the node does not respond, the error says why and what to do.
+    /// </summary>
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan timeout, Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
     {

@@ -9,7 +9,10 @@ internal static class BackupEncryption
 {
     private const int PacketBytes = 64 * 1024;
 
-    /// <summary>The maximum of the format: the key is a hash of 65,011,712 bytes.</summary>
+    /// <summary>
+    /// The work factor for deriving the key from the passphrase, in OpenPGP's one-byte encoding. This is the highest value of the
+    /// format: 65,011,712 bytes are hashed.
+    /// </summary>
     private const int CodedHashCount = 0xFF;
 
     /// <summary>Encrypts a backup while it is written.</summary>

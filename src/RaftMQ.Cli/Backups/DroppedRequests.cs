@@ -21,7 +21,7 @@ internal sealed class DroppedRequests
     /// <param name="skipped">The entries that the operator skips.</param>
     public DroppedRequests(IEnumerable<ulong> skipped) => _unmatched = [.. skipped];
 
-    /// <summary>The skipped entries that had no requests to drop.</summary>
+    /// <summary>The indexes of the entries that the operator asked to skip, but that had no requests to drop.</summary>
     public IEnumerable<ulong> Unmatched => _unmatched.Order();
 
     public void OnDropped(CommittedEntry entry)
@@ -51,7 +51,7 @@ internal sealed class DroppedRequests
         }
     }
 
-    /// <summary>The lines for the operator.</summary>
+    /// <summary>Returns the report for the operator: first the dropped requests, then the requests without effect.</summary>
     public IEnumerable<string> Lines() =>
     [
         .. _dropped.Lines($"Dropped: {Plural.Of(_dropped.Count, "request")}."),

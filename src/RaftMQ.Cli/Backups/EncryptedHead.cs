@@ -6,7 +6,9 @@ namespace RaftMQ.Cli.Backups;
 /// </summary>
 internal static class EncryptedHead
 {
-    /// <summary>The packet of the key, and the first byte of the next packet.</summary>
+    /// <summary>
+    /// The size of the head in bytes: the OpenPGP packet that describes the key, plus the first byte of the next packet.
+    /// </summary>
     public const int Bytes = 16;
 
     // The numbers are from RFC 4880: §4.2, §5.3, §5.13, §3.7.1.3, §9.2 and §9.4.
@@ -21,7 +23,7 @@ internal static class EncryptedHead
     private const byte Sha512 = 10;
     private const byte ProtectedDataPacket = 0xD2;
 
-    /// <summary>Whether a file begins as an OpenPGP message with a passphrase does.</summary>
+    /// <summary>Whether a file starts like an OpenPGP message that is encrypted with a passphrase.</summary>
     public static bool IsEncrypted(ReadOnlySpan<byte> head) => head is [OldKeyPacket or NewKeyPacket, ..];
 
     /// <summary>Requires one passphrase, AES-256, an iterated hash and an integrity code.</summary>

@@ -94,7 +94,7 @@ internal sealed class NewDataFolder : IDisposable
     private static CommandFailedException NotAllowed(string path) =>
         new(ExitCode.DataRefused, $"this user may not read and write the folder {path}; name another one");
 
-    /// <summary>The error if the disk fails while the folder is filled.</summary>
+    /// <summary>Returns the error for a disk failure while the folder is being filled.</summary>
     public static CommandFailedException WriteFailed(string source, string path, Exception failure) => new(
         ExitCode.DiskFailed,
         $"{source} could not be written to {path}: {failure.Message.TrimEnd('.')}; "

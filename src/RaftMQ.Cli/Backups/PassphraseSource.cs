@@ -5,8 +5,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The passphrase of a backup: from a file, from the environment, or from the terminal, in this order. The passphrase is never an
-/// argument, because other users can see the arguments of a process.
+/// Reads the passphrase of a backup from a file, from the environment, or from the terminal, in this order. The passphrase is
+/// never an argument, because other users can see the arguments of a process.
 /// </summary>
 /// <param name="file">The value of <c>--passphrase-file</c>, or null.</param>
 internal sealed class PassphraseSource(string? file)
@@ -18,7 +18,7 @@ internal sealed class PassphraseSource(string? file)
 
     private readonly string? _variable = Environment.GetEnvironmentVariable(Variable);
 
-    /// <summary>The option or variable that gives a passphrase, or null.</summary>
+    /// <summary>The name of the option or variable that provides the passphrase; null if neither is set.</summary>
     public string? GivenBy => file is not null ? OptionName : _variable is not null ? Variable : null;
 
     /// <summary><c>--passphrase-file FILE</c></summary>
@@ -53,7 +53,10 @@ internal sealed class PassphraseSource(string? file)
                 + "text; use one line of UTF-8 text");
     }
 
-    /// <summary>The decoder turns all invalid bytes into U+FFFD, which weakens a key.</summary>
+    /// <summary>
+    /// Whether a character is allowed in a passphrase. U+FFFD is refused: the UTF-8 decoder turns every invalid byte into this
+    /// character, which would weaken the key.
+    /// </summary>
     private static bool IsText(char character) => !char.IsControl(character) && character != '\uFFFD';
 
     private static string Ask(string question) => PasswordPrompt.Ask(question)

@@ -171,7 +171,7 @@ internal static class RecoverCommand
             : found;
     }
 
-    /// <summary>The old folder is only read, so the new folder must be outside the old folder.</summary>
+    /// <summary>Requires that the new folder is outside the old folder, because the old folder must not change.</summary>
     private static void RequireOutside(string path, string data)
     {
         string old = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
@@ -189,8 +189,8 @@ internal static class RecoverCommand
             ExitCode.Configuration, $"there is no folder {path}; DIR is the data folder of a member");
 
     /// <summary>
-    /// Refuses a folder that the next start of its node would empty first. This command only reads the folder, and cannot do that
-    /// step.
+    /// Refuses a folder whose node ended while it was deleting the files or setting them aside. The next start of the node would
+    /// finish that work. This command cannot, because it only reads the folder.
     /// </summary>
     private static void RequireSettled(string path, IFileSystem files)
     {
@@ -216,8 +216,8 @@ internal static class RecoverCommand
         + $"remove {DataFolder.AsideOf("")} from their names, check that folder with raftmq inspect, and recover from it";
 
     /// <summary>
-    /// The node's own entry in the last configuration of its folder. If the entry is missing, the folder holds an old state of a
-    /// cluster that continued without this node.
+    /// Returns this node as a member, from the last membership entry in its folder. If that entry does not list the node, the
+    /// folder holds an old state of a cluster that continued without this node.
     /// </summary>
     private static Member MemberOf(string path, ReplicaFolder folder, NodeId node, string? client, string? peer)
     {

@@ -49,7 +49,7 @@ internal static class RestoreCommand
         return command;
     }
 
-    /// <summary>Requires valid addresses.</summary>
+    /// <summary>Checks the client address and the peer address of a member, and returns the member.</summary>
     internal static Member Validated(Member member)
     {
         SharedOptions.RequireAddresses(member.ClientAddress, member.PeerAddress);
@@ -97,7 +97,7 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Checks the header, and returns the plain text after the header.</summary>
+    /// <summary>Checks the header of the backup, and returns the content after the header, decrypted if necessary.</summary>
     private static Stream ContentOf(FileStream file, PassphraseSource passphrase)
     {
         byte[] head = HeadOf(file);
@@ -108,7 +108,8 @@ internal static class RestoreCommand
             return decrypted;
         }
 
-        // Otherwise somebody without the passphrase could replace an encrypted backup unnoticed.
+        // A file without encryption is refused if a passphrase is given. Otherwise somebody who does not know the passphrase
+        // could replace an encrypted backup unnoticed.
         BackupFile.RequireHead(head);
         return passphrase.GivenBy is null ? file : throw new FormatException(
             $"it is not encrypted, but {passphrase.GivenBy} gives a passphrase; if you trust the file, restore it without one");

@@ -24,7 +24,7 @@ internal sealed class UnfinishedFile : IDisposable
     {
         (_path, _part) = (path, PartOf(path));
 
-        // Without a buffer: if the disk is full, a buffer would be written again at the end.
+        // The stream has no buffer. After a write to a full disk, closing the stream would try to write the buffer again.
         _file = new FileStream(_part, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, bufferSize: 0);
         _signals = [EndBy(PosixSignal.SIGINT, 2), EndBy(PosixSignal.SIGTERM, 15)];
     }
@@ -52,8 +52,8 @@ internal sealed class UnfinishedFile : IDisposable
     }
 
     /// <summary>
-    /// Ends the process in any case, even if its parent ignores the signal: a backup must not continue without its file. The exit
-    /// code is the usual one for a signal.
+    /// Registers a signal handler that deletes the unfinished file and ends the process, with the usual exit code for the signal.
+    /// The process ends even if its parent ignores the signal, because a backup must not continue without its file.
     /// </summary>
     private PosixSignalRegistration EndBy(PosixSignal signal, int number) => PosixSignalRegistration.Create(signal, context =>
     {

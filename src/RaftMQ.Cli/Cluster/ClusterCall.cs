@@ -6,7 +6,9 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Cluster;
 
-/// <summary>One invocation of a command about the members: follows the progress of a change, and prints the result.</summary>
+/// <summary>
+/// One invocation of a <c>cluster</c> command. It follows the progress of a membership change, and prints the result.
+/// </summary>
 internal sealed class ClusterCall : IDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -33,13 +35,13 @@ internal sealed class ClusterCall : IDisposable
 
     public bool PrintsJson { get; init; }
 
-    /// <summary>Prints the members as JSON, or else a text.</summary>
+    /// <summary>Prints the report as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     public Task PrintAsync(ClusterReport report, string text) =>
         Console.Out.WriteLineAsync(PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
 
     /// <summary>Waits until a change is complete and the cluster has a leader. Then prints the members.</summary>
     /// <param name="pending">Describes what is still missing; returns null when the change is complete.</param>
-    /// <param name="done">The beginning of the last line.</param>
+    /// <param name="done">The text at the start of the last line that is printed.</param>
     /// <param name="undo">The command that reverts the change; null for none.</param>
     /// <exception cref="CommandFailedException">The change was not complete at the deadline.</exception>
     public async Task UntilAsync(
@@ -89,7 +91,7 @@ internal sealed class ClusterCall : IDisposable
         }
         catch (CommandFailedException failure) when (!failure.ExitCode.NeedsPerson)
         {
-            // No node responds at the moment. The deadline ends the wait.
+            // No node responds at the moment. The caller keeps polling until the deadline.
             return null;
         }
     }

@@ -63,12 +63,16 @@ internal static class ClusterText
             limits.Select(limit => string.Create(CultureInfo.InvariantCulture, $"{limit.Key.PadRight(width)}  {limit.Value}")));
     }
 
-    /// <summary>The voters that are missing to elect a leader, and what to do, in one line; null if none is missing.</summary>
+    /// <summary>
+    /// Returns one line that names the voters missing for an election, and says what to do; null if none is missing.
+    /// </summary>
     public static string? Missing(ClusterReport report) =>
         report.Cluster is not null && ClusterProblems.WhyNoLeader(report) is var (what, advice)
             ? $"{what}{(report.LostFolders is null ? ':' : ';')} {advice}" : null;
 
-    /// <summary>Adds the missing voters to a message, if there is no leader because of them.</summary>
+    /// <summary>
+    /// Appends the missing voters to an error message, if the cluster has no leader because these voters are missing.
+    /// </summary>
     public static string WithMissing(string said, ClusterReport report) =>
         Missing(report) is { } missing ? $"{said}; {missing}" : said;
 
@@ -77,7 +81,7 @@ internal static class ClusterText
         $"members: {string.Join(", ", report.Members.Select(member => member.Node).Distinct())}; "
         + (report.LeadingMember is { } leader ? $"node {leader.Node} leads" : "no leader at the moment");
 
-    /// <summary>What a new node still needs, or null if it is a voter.</summary>
+    /// <summary>Describes what must still happen before a new node is a voter; null if the node is a voter.</summary>
     /// <param name="howToStart">The command that starts the node.</param>
     public static string? Arrival(ClusterReport report, uint node, string howToStart) =>
         report.Members.FirstOrDefault(member => member.Node == node) switch
@@ -97,21 +101,29 @@ internal static class ClusterText
             _ => null,
         };
 
-    /// <summary>Why a node has not been removed yet, or null if it has.</summary>
+    /// <summary>Describes why the removal of a node is not complete yet; null if the removal is complete.</summary>
     public static string? Departure(ClusterReport report, uint node) =>
         Has(report, node) ? $"node {node} is leaving" : IsSettled(report) ? null : "the change is being finished";
 
-    /// <summary>The last line of a removal. After a typing error or a repeated command, there was nothing to remove.</summary>
+    /// <summary>
+    /// Returns the last line that a removal prints. The line says so if the node was not a member, for example because the user
+    /// has mistyped the id or repeated the command.
+    /// </summary>
     /// <param name="before">The members before the change.</param>
     public static string Removed(ClusterReport before, uint leaves) =>
         Has(before, leaves) ? Done : $"node {leaves} is not a member";
 
-    /// <summary>The last line of a replacement. After a repeated command, there was nothing to replace.</summary>
+    /// <summary>
+    /// Returns the last line that a replacement prints. The line says so if the node had been replaced already.
+    /// </summary>
     public static string Replaced(ClusterReport before, uint leaves, uint comes) =>
         Has(before, leaves) || !Has(before, comes) ? Done
         : $"node {leaves} is not a member, and node {comes} is already a member";
 
-    /// <summary>Only the leader knows that a voter follows, and only while the voter replies. Other voters may be down.</summary>
+    /// <summary>
+    /// Returns the role to show for a member. A voter is shown as "follower" only if the report is from the leader and the voter
+    /// replies to the leader. In all other cases the voter may be down.
+    /// </summary>
     private static string RoleOf(ClusterMember member, ClusterReport report) => member switch
     {
         _ when member.Node == report.Leader => "leader",

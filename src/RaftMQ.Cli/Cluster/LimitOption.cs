@@ -44,7 +44,9 @@ internal static class LimitOption
             inVirtualHost: false);
     }
 
-    /// <summary>For a virtual host or a user, the value <c>none</c> removes a limit.</summary>
+    /// <summary>
+    /// Builds <c>--set</c> for a virtual host or a user. This variant also accepts <c>none</c>, which removes a limit.
+    /// </summary>
     private static Option<Dictionary<string, long?>> BuildWithNone() => new(Name)
     {
         Description = "Set a limit, or remove it with NAME=none. Can be given several times. Without it, limits are only shown.",
@@ -69,7 +71,7 @@ internal static class LimitOption
                 return null;
             }
 
-            // Errors name a limit by its key in the configuration file.
+            // Accept the prefix "limits.", because error messages name a limit by its key in the configuration file.
             string name = text.StartsWith(Settings.LimitPrefix, StringComparison.Ordinal)
                 ? text[Settings.LimitPrefix.Length..equals] : text[..equals];
             if (!changes.TryAdd(name, value))

@@ -34,7 +34,7 @@ internal sealed class BoundedLog(string path) : IDisposable
                     _file = null;
                 }
 
-                // Opened again after an error, so that the log continues when there is space.
+                // The file is opened again after an error, so that logging continues when the disk has space again.
                 _file ??= Append(path);
                 _file?.Write(bytes);
             }

@@ -4,8 +4,8 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The process of a node. The supervisor holds the other end of its standard input, so the node ends with the supervisor in every
-/// case. Closing this end stops the node.
+/// The process of a node. The supervisor holds the write end of the pipe that is the node's standard input. The node stops when
+/// this pipe is closed, so the node also stops if the supervisor crashes.
 /// </summary>
 internal sealed class ChildProcess : IDisposable
 {
@@ -41,7 +41,7 @@ internal sealed class ChildProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        // These variables override the configuration, so all nodes would get the same id and folder.
+        // Remove the RAFTMQ_ variables. They override the configuration file, so all nodes would get the same id and folder.
         foreach (string name
             in start.Environment.Keys.Where(name => name.StartsWith(OverridePrefix, StringComparison.OrdinalIgnoreCase))
             .ToArray())
@@ -66,7 +66,7 @@ internal sealed class ChildProcess : IDisposable
         }
     }
 
-    /// <summary>Waits for the end.</summary>
+    /// <summary>Waits until the process has ended.</summary>
     /// <returns>The exit code; after a signal, 128 plus the number of the signal.</returns>
     public async Task<int> WaitAsync()
     {

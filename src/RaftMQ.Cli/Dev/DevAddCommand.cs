@@ -38,7 +38,9 @@ internal static class DevAddCommand
         return ExitCode.Ok.Value;
     }
 
-    /// <summary>A node of this cluster that is not a voter yet.</summary>
+    /// <summary>
+    /// Returns the node that an interrupted <c>dev add</c> has begun to add and that is not a voter yet, or null.
+    /// </summary>
     private static DevNode? StartedBefore(DevPlan plan, ClusterReport report)
     {
         ClusterMember? begun = report.Members.FirstOrDefault(

@@ -60,7 +60,9 @@ internal static class DevCommand
         HelpName = "DIR",
     };
 
-    /// <summary>Returns a command that changes the cluster in a folder, for the current shell.</summary>
+    /// <summary>
+    /// Returns the text of a <c>raftmq dev</c> subcommand for the cluster in a folder, ready to paste into the shell.
+    /// </summary>
     public static string InShell(string change, string folder)
     {
         string data = ThisProgram.PathInShell(folder);
@@ -101,7 +103,10 @@ internal static class DevCommand
 
     private static string OnSeparateLine(string sentence) => sentence + Environment.NewLine;
 
-    /// <summary>An existing cluster keeps its nodes and ports, because the nodes know each other by these ports.</summary>
+    /// <summary>
+    /// Refuses <c>--nodes</c> and <c>--port</c> if they differ from the existing cluster. The ports cannot change, because the
+    /// nodes know each other by these ports.
+    /// </summary>
     private static void RequireSameOptions(DevPlan last, int? nodes, int? port, string folder)
     {
         if (nodes is { } count && count != last.Nodes.Count)

@@ -5,8 +5,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The folder of a <c>dev</c> cluster, with the plan in <c>dev.json</c> and a folder for each node. <c>dev.lock</c> admits one
-/// supervisor, and <c>change.lock</c> admits one command that changes the plan.
+/// The folder of a <c>dev</c> cluster, with the plan in <c>dev.json</c> and a folder for each node. The lock file <c>dev.lock</c>
+/// allows only one supervisor, and <c>change.lock</c> allows only one command at a time to change the plan.
 /// </summary>
 internal sealed class DevFolder : IDisposable
 {
@@ -149,7 +149,8 @@ internal sealed class DevFolder : IDisposable
     public string ConfigurationOf(int node) => System.IO.Path.Combine(FolderOf(node), "config.json");
 
     /// <summary>
-    /// This file in a node's folder means that the cluster has removed the node. Only then may the folder be deleted.
+    /// The path of the marker file that says that the cluster has removed the node. The node's folder may be deleted only if this
+    /// file exists.
     /// </summary>
     public string RemovalMarkOf(int node) => System.IO.Path.Combine(FolderOf(node), "left");
 
@@ -169,12 +170,12 @@ internal sealed class DevFolder : IDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // Not reported: the supervisor names the process at each restart.
+            // The error is ignored, because the supervisor also prints the process id at each restart.
         }
     }
 
     /// <summary>Deletes the folder of a removed node.</summary>
-    /// <returns>Why the folder still exists, or null.</returns>
+    /// <returns>The reason why the folder was not deleted; null if it was deleted.</returns>
     public string? RemoveFolderOf(int node)
     {
         if (!File.Exists(RemovalMarkOf(node)))
@@ -216,7 +217,7 @@ internal sealed class DevFolder : IDisposable
     {
         try
         {
-            // A shared lock is granted as soon as nobody has an exclusive lock.
+            // Test for a supervisor: this shared lock fails only while a supervisor holds its exclusive lock.
             using var free = new FileStream(
                 System.IO.Path.Combine(path, SupervisorLock), FileMode.Open, FileAccess.Read, FileShare.Read);
             return false;

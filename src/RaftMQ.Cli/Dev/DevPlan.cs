@@ -15,16 +15,16 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 {
     public const int LargestPort = 65_535;
 
-    /// <summary>The peer ports are this much above the client ports, if they are free.</summary>
+    /// <summary>The distance from a node's client port to its preferred peer port.</summary>
     private const int ToPeerPort = 1_000;
 
-    /// <summary>The port of AMQP.</summary>
+    /// <summary>The standard port of AMQP.</summary>
     public const int UsualAmqpPort = 5_672;
 
     /// <summary>The port of RabbitMQ's management API.</summary>
     public const int UsualManagementPort = 15_672;
 
-    /// <summary>The highest id for a new node; far above the maximum number of members.</summary>
+    /// <summary>The highest id that a new node can get. It is far above the maximum number of members.</summary>
     private const int LargestId = 100;
 
     /// <summary>Creates the plan for a new cluster of the nodes 1 to <paramref name="nodes"/>.</summary>
@@ -102,7 +102,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         return plan;
     }
 
-    /// <summary>Returns a node with free ports for the clients of RabbitMQ.</summary>
+    /// <summary>Returns a copy of the node with a free AMQP port and a free management port.</summary>
     /// <param name="firstAmqp">The usual AMQP port of node 1.</param>
     /// <param name="firstManagement">The usual management port of node 1.</param>
     public DevNode WithRabbitPorts(DevNode node, int firstAmqp = UsualAmqpPort, int firstManagement = UsualManagementPort)
@@ -125,7 +125,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 
     public DevNode? Find(int id) => Nodes.FirstOrDefault(node => node.Id == id);
 
-    /// <summary>Returns the plan with a node, which replaces a node with the same id.</summary>
+    /// <summary>Returns a copy of the plan that includes the node. An existing node with the same id is replaced.</summary>
     public DevPlan With(DevNode node) => this with
     {
         Nodes = [.. Without(node.Id).Nodes.Append(node).OrderBy(other => other.Id)],
@@ -137,7 +137,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 
     public Uri ClientUrl(int id) => new($"http://{ClientAddress(id)}");
 
-    /// <summary>A client for the running cluster. The client works while any node runs.</summary>
+    /// <summary>Creates a client for the running cluster. The client works as long as at least one node runs.</summary>
     public ClusterCall Connect() =>
         new([.. Nodes.Select(node => ClientUrl(node.Id))], "see what `raftmq dev` says, and try again");
 
@@ -161,7 +161,7 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // Like the server itself, so that old connections of an earlier process do not matter.
+            // Set ReuseAddress as the server does, so that lingering connections of an earlier process do not block the port.
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
             socket.Listen(1);
@@ -176,15 +176,15 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
 
 /// <summary>A node of a <c>dev</c> cluster.</summary>
 /// <param name="Id">The id of the node, 1 or more.</param>
-/// <param name="PeerPort">0 if the port is not chosen yet.</param>
+/// <param name="PeerPort">The port for the other nodes; 0 if the port is not chosen yet.</param>
 /// <param name="Joins">Whether the node joined an existing cluster.</param>
 internal sealed record DevNode(
     [property: JsonPropertyName("node")] int Id, int PeerPort, [property: JsonPropertyOrder(1)] bool Joins)
 {
-    /// <summary>0 if the port is not chosen yet.</summary>
+    /// <summary>The port for AMQP clients; 0 if the port is not chosen yet.</summary>
     public int AmqpPort { get; init; }
 
-    /// <summary>0 if the port is not chosen yet.</summary>
+    /// <summary>The port of the management API; 0 if the port is not chosen yet.</summary>
     public int ManagementPort { get; init; }
 
     [JsonIgnore]

@@ -57,7 +57,9 @@ internal static class DevPlanFile
         return arePorts ? null : "its nodes are not numbers in ascending order with a port each";
     }
 
-    /// <summary>Writes under another name first, so that a reader always sees a complete file.</summary>
+    /// <summary>
+    /// Replaces a file atomically, by writing a temporary file and renaming it. A reader never sees a partial file.
+    /// </summary>
     private static void Replace<T>(string path, T value, JsonTypeInfo<T> type)
     {
         string temporary = path + ".tmp";
@@ -66,7 +68,9 @@ internal static class DevPlanFile
     }
 }
 
-/// <summary>The keys of the configuration of <c>raftmq serve</c> that a <c>dev</c> node needs.</summary>
+/// <summary>
+/// The configuration file of a <c>dev</c> node: the subset of the keys of <c>raftmq serve</c> that the node needs.
+/// </summary>
 internal sealed record NodeFile(
     int NodeId, string DataFolder, string AmqpListen, string ManagementListen, string? Join, NodeFileMember[] Members);
 

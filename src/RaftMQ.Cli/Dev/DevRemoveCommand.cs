@@ -12,7 +12,9 @@ namespace RaftMQ.Cli.Dev;
 /// </summary>
 internal static class DevRemoveCommand
 {
-    /// <summary>How long to wait for the end of the process. The supervisor kills the process after seven seconds.</summary>
+    /// <summary>
+    /// The maximum time to wait for the node's process to end. The supervisor kills the process after seven seconds.
+    /// </summary>
     private const int MaxProcessEndSeconds = 15;
     private const int MinProcessEndSeconds = 1;
 

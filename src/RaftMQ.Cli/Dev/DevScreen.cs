@@ -50,7 +50,7 @@ internal sealed class DevScreen
     }
 
     /// <summary>Reports that a node does not use its usual port.</summary>
-    /// <param name="purpose">What the port is for.</param>
+    /// <param name="purpose">The use of the port, as it is named in the output.</param>
     public void Port(DevNode node, string purpose, int port, int usual)
     {
         if (port != usual)
@@ -65,12 +65,12 @@ internal sealed class DevScreen
 
     public void Started(int node, int pid) => Event($"node {node}", $"started again, process {pid}");
 
-    /// <summary>A node was added to the plan.</summary>
+    /// <summary>Reports that a node was added to the plan and started.</summary>
     public void Added(int node, string clients) =>
         Event($"node {node}", $"started, to join the others: clients at http://{clients}");
 
-    /// <summary>A node was removed, and its process has ended.</summary>
-    /// <param name="problem">Why the node's folder still exists, or null.</param>
+    /// <summary>Reports that a node was removed, and that its process has ended.</summary>
+    /// <param name="problem">The reason why the node's folder was not deleted; null if it was deleted.</param>
     public void Removed(int node, string? problem) => Event(
         $"node {node}", problem is null ? "has left; its folder is removed"
         : Yellow($"has left; its folder cannot be removed: {problem}"));
@@ -83,15 +83,15 @@ internal sealed class DevScreen
         + (restartIn is { } wait ? $"starting it again in {wait.TotalSeconds:0} s"
             : Yellow("not restarted: this needs your attention")));
 
-    /// <summary>A warning or an error of a node.</summary>
+    /// <summary>Shows a warning or an error from the log of a node.</summary>
     public void Said(int node, string line) => Event($"node {node}", Yellow(line));
 
-    /// <summary>The progress of a starting node.</summary>
+    /// <summary>Shows the progress of a node that is starting.</summary>
     public void Progress(int node, string sentence) => Event($"node {node}", sentence);
 
     public void Stopping() => Line("stopping all nodes");
 
-    /// <summary>The user has asked again to stop.</summary>
+    /// <summary>Reports that the remaining nodes are being killed, because the user has asked a second time to stop.</summary>
     public void KillingNodes() => Line("asked again: killing the other nodes");
 
     public void Stopped(int killed) =>

@@ -2,7 +2,7 @@ using RaftMQ.Node;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>A log line of a node as text: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).</summary>
+/// <summary>Parses a text log line of a node: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).</summary>
 internal static class LogLine
 {
     private const int LevelAt = 9;
@@ -12,7 +12,7 @@ internal static class LogLine
     public static bool IsNoteworthy(string line) =>
         !HasTime(line) || !(HasLevel(line, "info") || HasLevel(line, "debug") || HasLevel(line, "trace"));
 
-    /// <summary>Whether the line shows the progress of a start.</summary>
+    /// <summary>Whether the line reports the progress of a starting node, which reads or replays its log.</summary>
     public static bool IsProgress(string line) => HasTime(line) && line.Length > MessageColumn
         && (line.AsSpan(MessageColumn).StartsWith(StartProgress.Reading, StringComparison.Ordinal)
             || line.AsSpan(MessageColumn).StartsWith(StartProgress.Replaying, StringComparison.Ordinal));

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>The state of a node, by its own report.</summary>
+/// <summary>The role and the term of a node, as the node itself reports them.</summary>
 internal sealed record NodeView(int Node, string Role, ulong Term)
 {
     /// <summary>The role of a node that does not respond.</summary>

@@ -20,7 +20,10 @@ internal static class PlaygroundPage
     public static void Use(IApplicationBuilder app) =>
         Use(app, () => typeof(PlaygroundPage).Assembly.GetManifestResourceStream(Resource));
 
-    /// <summary>As the other overload, with the files of any archive, or of none.</summary>
+    /// <summary>
+    /// Serves the playground from the archive that <paramref name="openArchive"/> returns. Without an archive, the requests for
+    /// its files get 404.
+    /// </summary>
     public static void Use(IApplicationBuilder app, Func<Stream?> openArchive) => app.Use((context, next) =>
         context.Request.Path.StartsWithSegments(Path, out PathString file) ? RespondAsync(context, file, openArchive())
             : next(context));
@@ -31,7 +34,7 @@ internal static class PlaygroundPage
         using ZipArchive? archive = stream is null ? null : new ZipArchive(stream);
         if (!file.HasValue)
         {
-            // The page names its files relative to its folder.
+            // Redirect to the path with a final slash, because the page refers to its files by relative URLs.
             response.Redirect(Path + "/");
         }
         else if (archive?.GetEntry(file == "/" ? "index.html" : file.Value[1..]) is { } entry)

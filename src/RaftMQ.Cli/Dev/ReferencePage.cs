@@ -15,7 +15,7 @@ internal static class ReferencePage
     /// <summary>Serves the requests for the page, and passes all other requests on.</summary>
     public static void Use(IApplicationBuilder app)
     {
-        // It has routes of its own, because those of the API are exact.
+        // The page gets its own router, so that its routes stay separate from the routes of the API.
         var page = new ApplicationBuilder(app.ApplicationServices);
         page.UseRouting();
         page.UseEndpoints(routes => routes.MapScalarApiReference(Path, options =>

@@ -15,7 +15,7 @@ internal sealed class RestartPolicy
     private TimeSpan _next = First;
     private bool _hasEntryFailed;
 
-    /// <summary>How long to wait before the next start, or null for never.</summary>
+    /// <summary>Returns the delay before the next start of the node; null if the node must not be restarted.</summary>
     public TimeSpan? After(int exitCode, TimeSpan ranFor)
     {
         bool failsAgain = exitCode == ExitCode.EntryFailed.Value && _hasEntryFailed && ranFor < StableAfter;

@@ -2,7 +2,10 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>One node of a <c>dev</c> cluster. The node is restarted until it must stop or the user must act.</summary>
+/// <summary>
+/// One node of a <c>dev</c> cluster. The node is restarted whenever its process ends, unless the supervisor stops the node or the
+/// exit code says that the user must act.
+/// </summary>
 internal sealed class SupervisedNode
 {
     private readonly DevFolder _folder;
@@ -25,10 +28,10 @@ internal sealed class SupervisedNode
 
     public int Id { get; }
 
-    /// <summary>The last exit code, once the node is no longer restarted.</summary>
+    /// <summary>Completes with the last exit code when the node has ended and will not be restarted.</summary>
     public Task<int> Ended { get; }
 
-    /// <summary>Whether the node has a process.</summary>
+    /// <summary>Whether the node's process is running at the moment.</summary>
     public bool IsRunning => Volatile.Read(ref _running) is not null;
 
     /// <summary>Asks the node to stop, and does not restart the node.</summary>

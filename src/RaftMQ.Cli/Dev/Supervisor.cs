@@ -125,7 +125,9 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         await node.Ended;
     }
 
-    /// <summary>Shows the table when there is a leader, and later every change of the leader.</summary>
+    /// <summary>
+    /// Polls the nodes. Shows the table once there is a leader, and afterwards reports every change of the leader.
+    /// </summary>
     private async Task LookAsync()
     {
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));

@@ -5,9 +5,9 @@ using RaftMQ.Server.Hosting;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// Ctrl-C or SIGTERM to the supervisor. The first signal asks for an orderly stop. Another signal, more than a second later, asks
-/// to kill the nodes. Signals that arrive together are one request: GNU <c>timeout</c> signals the process, and then its whole
-/// group.
+/// Handles Ctrl-C and SIGTERM in the supervisor. The first signal asks for an orderly stop. Another signal, more than a second
+/// later, asks to kill the nodes. Signals within one second count as one request, because GNU <c>timeout</c> signals the process,
+/// and then its whole group.
 /// </summary>
 internal sealed class SupervisorStop
 {
@@ -21,10 +21,10 @@ internal sealed class SupervisorStop
         Array.ForEach(
             [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP], signal => ProcessSignals.Handle(signal, OnSignal));
 
-    /// <summary>The user wants the cluster to stop.</summary>
+    /// <summary>Cancelled when the user asks the cluster to stop.</summary>
     public CancellationToken Requested => _stop.Token;
 
-    /// <summary>The user does not want to wait.</summary>
+    /// <summary>Cancelled when the user asks a second time. The nodes are then killed.</summary>
     public CancellationToken KillRequested => _kill.Token;
 
     private void OnSignal()

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>How to start this program again, for the supervisor and for commands that the user can paste.</summary>
+/// <summary>The command that starts this program. The supervisor starts nodes with it, and hints to the user show it.</summary>
 internal static class ThisProgram
 {
     private const string Name = "raftmq";
@@ -10,16 +10,18 @@ internal static class ThisProgram
     private static readonly SearchValues<char> PlainInShell =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./\\:@%+=,");
 
-    /// <summary>The file to start and its first arguments: <c>dotnet raftmq.dll</c> if the program runs that way.</summary>
+    /// <summary>
+    /// The executable and its first arguments, for example <c>dotnet raftmq.dll</c> if the program was started that way.
+    /// </summary>
     public static string[] Command { get; } = CommandOf(Environment.ProcessPath!);
 
     /// <summary>
-    /// The command for a shell in the current folder: <c>raftmq</c> if the shell finds this program by that name.
+    /// The command as the user would type it in the current folder: just <c>raftmq</c> if this program is on the PATH.
     /// </summary>
     public static string InShell { get; } = IsOnPath() ? Name
         : string.Join(' ', [ProgramInShell(Command[0]), .. Command[1..].Select(PathInShell)]);
 
-    /// <summary>A path for a shell in the current folder, relative if possible.</summary>
+    /// <summary>Formats a path for a shell in the current folder: relative if possible, and quoted if necessary.</summary>
     public static string PathInShell(string path)
     {
         string relative = Path.GetRelativePath(Environment.CurrentDirectory, path);
@@ -31,7 +33,8 @@ internal static class ThisProgram
     }
 
     /// <summary>
-    /// A program for a shell in the current folder. Without a slash, the shell would search PATH for the program.
+    /// Formats the path of a program for a shell in the current folder. The result always has a slash, because the shell would
+    /// otherwise search the PATH for the program.
     /// </summary>
     public static string ProgramInShell(string path)
     {

@@ -10,7 +10,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>
-/// <c>raftmq inspect</c>: shows the data folder of a stopped node, with all damage. The command changes nothing.
+/// <c>raftmq inspect</c>: shows the contents of a stopped node's data folder, and reports any damage. The command changes
+/// nothing.
 /// </summary>
 internal static class InspectCommand
 {
@@ -86,7 +87,7 @@ internal static class InspectCommand
         using Stream output = Console.OpenStandardOutput();
         using var text = new StreamWriter(output, bufferSize: OutputBufferBytes);
 
-        // A listing on the same terminal shows the progress already.
+        // No progress line if the entries are listed on the terminal, because that listing shows the progress already.
         bool showsProgress = !Console.IsErrorRedirected && (range is null || Console.IsOutputRedirected);
         JsonDocumentWriter? document = json ? new JsonDocumentWriter(output, range) : null;
         IJournalVisitor? visitor = document ?? (range is { } wanted ? new TextListing(text, wanted) : (IJournalVisitor?)null);

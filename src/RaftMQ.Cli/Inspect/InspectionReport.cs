@@ -47,10 +47,10 @@ internal sealed record InspectionReport(
     internal static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
 }
 
-/// <summary>The owner of the folder. The cluster is missing while the node has no data.</summary>
+/// <summary>The cluster and the node that own the folder. <c>Cluster</c> is null while the node has no data.</summary>
 internal sealed record IdentityReport(string? Cluster, uint Node, string Incarnation);
 
-/// <summary>The log, up to its end or to the first damage.</summary>
+/// <summary>A summary of the log. It covers the log up to the end, or up to the first damage.</summary>
 internal sealed record LogReport(
     bool Whole,
     ulong BeginsAfter,
@@ -92,13 +92,13 @@ internal sealed record PositionReport(ulong Index, ulong Term)
         position.Index == LogIndex.Zero ? null : new(position.Index.Value, position.Term.Value);
 }
 
-/// <summary>The server that got the vote.</summary>
+/// <summary>The server that this node has voted for.</summary>
 internal sealed record VoteReport(uint Node, string Incarnation);
 
 /// <summary>The number of entries of each kind, including entries that were removed later.</summary>
 internal sealed record WrittenReport(long Bootstraps, long NoOps, long Commands, long Memberships, long PayloadBytes);
 
-/// <summary>A segment. The id is missing if the header is damaged.</summary>
+/// <summary>A segment file of the log. <c>Id</c> is null if the header of the file is damaged.</summary>
 internal sealed record SegmentReport(
     string File, ulong Sequence, string? Id, long Records, long UsedBytes, long FileBytes, ulong? FirstIndex, ulong? LastIndex)
 {
@@ -113,7 +113,9 @@ internal sealed record SegmentReport(
         segment.LastIndex?.Value);
 }
 
-/// <summary>A snapshot. The last entry is missing if the snapshot is damaged.</summary>
+/// <summary>
+/// A snapshot file. <c>Last</c> is the last entry that the snapshot covers, or null if the snapshot is damaged.
+/// </summary>
 internal sealed record SnapshotReport(string File, long Bytes, PositionReport? Last, string? StateHash)
 {
     public static SnapshotReport Of(InspectedSnapshot snapshot) => new(
@@ -122,8 +124,8 @@ internal sealed record SnapshotReport(string File, long Bytes, PositionReport? L
 }
 
 /// <summary>
-/// A file with message bodies for the log entries from <c>First</c> to <c>Last</c>: a <c>segment</c>, a <c>copy</c>, or null if
-/// its header is damaged. <c>Within</c> is the file that contains the same entries, too.
+/// A file with the message bodies of the log entries from <c>First</c> to <c>Last</c>. <c>Kind</c> is <c>segment</c> or
+/// <c>copy</c>, or null if the header is damaged. <c>Within</c> names another file that also contains these entries.
 /// </summary>
 internal sealed record BodyFileReport(
     string File, long Bytes, ulong First, ulong Last, string? Kind, long Entries, bool Sound, string? Within)
@@ -147,8 +149,8 @@ internal sealed record OtherFileReport(string File, long Bytes, string Use)
 }
 
 /// <summary>
-/// A problem: <c>damage</c>; a <c>torn-tail</c>, which is harmless; or <c>ignored-damage</c>, which the node does not need to
-/// start.
+/// A problem that the inspection has found. <c>Kind</c> is <c>damage</c>, <c>torn-tail</c> (harmless), or <c>ignored-damage</c>
+/// (damage in data that the node does not need to start).
 /// </summary>
 internal sealed record FindingReport(string Kind, string File, long Offset, string What)
 {
@@ -203,11 +205,12 @@ internal sealed record ListedReport
     }
 }
 
-/// <summary>An entry among those of its run.</summary>
+/// <summary>Identifies a batch: the id of the run that sent the batch, and the batch's sequence number in that run.</summary>
 internal sealed record BatchReport(uint Run, ulong Number);
 
 /// <summary>
-/// A request. The queue is missing if the request names no queue. The user is missing if a node itself sent the request.
+/// A request in a log entry. <c>Queue</c> is null if the request names no queue. <c>User</c> is null if a node itself sent the
+/// request.
 /// </summary>
 internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempotencyKey, string? User)
 {
@@ -219,7 +222,7 @@ internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempot
     ];
 }
 
-/// <summary>Generated at build time, without reflection.</summary>
+/// <summary>The JSON serializers for the reports. They are generated at build time, and use no reflection.</summary>
 [JsonSerializable(typeof(InspectionReport))]
 [JsonSerializable(typeof(ListedReport))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -8,7 +8,7 @@ namespace RaftMQ.Cli.Messages;
 
 /// <summary>
 /// <c>--header NAME=VALUE</c>. Numbers, true and false keep their type, because bindings compare types. A number in quotes is a
-/// text.
+/// string.
 /// </summary>
 internal static class HeaderOption
 {

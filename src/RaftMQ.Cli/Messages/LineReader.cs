@@ -8,10 +8,10 @@ namespace RaftMQ.Cli.Messages;
 /// <param name="input">The lines, each ended by a line feed.</param>
 internal sealed class LineReader(Stream input)
 {
-    /// <summary>The most messages of one request.</summary>
+    /// <summary>The maximum number of lines in a group, and so of messages in one request.</summary>
     public const int MaxLines = 1_000;
 
-    /// <summary>No message can be larger.</summary>
+    /// <summary>The maximum size of a line in bytes. No cluster accepts a larger message.</summary>
     private const int MaxLineBytes = 16 * 1024 * 1024;
 
     private byte[] _buffer = new byte[256 * 1024];
@@ -32,7 +32,7 @@ internal sealed class LineReader(Stream input)
         {
             MakeRoom();
 
-            // A read from a terminal cannot be cancelled once it has begun.
+            // WaitAsync makes the wait cancellable. The read itself cannot be cancelled if the input is a terminal.
             int count = await input.ReadAsync(_buffer.AsMemory(_end), cancellation).AsTask().WaitAsync(cancellation);
             (_end, BytesRead, _isAtEnd) = (_end + count, BytesRead + count, count == 0);
             lines = Split();
@@ -61,7 +61,10 @@ internal sealed class LineReader(Stream input)
         return lines;
     }
 
-    /// <summary>Moves an incomplete line to the start of the buffer.</summary>
+    /// <summary>
+    /// Makes room for the next read: moves the incomplete last line to the start of the buffer, and grows the buffer if
+    /// necessary.
+    /// </summary>
     private void MakeRoom()
     {
         int rest = _end - _start;

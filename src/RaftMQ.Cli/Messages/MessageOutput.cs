@@ -11,11 +11,11 @@ namespace RaftMQ.Cli.Messages;
 /// <param name="isJson">Whether each line is the message as JSON, and not only its body.</param>
 internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
 {
-    /// <summary>The output of this process.</summary>
+    /// <summary>Creates the writer for the standard output of this process.</summary>
     /// <remarks>
-    /// The console's stream ignores a closed pipe, so messages would be lost. A file stream reports a closed pipe. But in a
-    /// regular file, a file stream does not advance the position for the next program of a script, which would then overwrite the
-    /// messages.
+    /// A pipe is written through a file stream, because the console's stream ignores a closed pipe and messages would be lost. A
+    /// regular file is written through the console's stream, because a file stream does not advance the shared file offset. The
+    /// next program of a script would then overwrite the messages.
     /// </remarks>
     public static MessageOutput OfProcess(bool isJson)
     {
@@ -35,7 +35,7 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
         output.Write(isTerminal && !isJson ? Array.ConvertAll(line, Harmless) : line);
     }
 
-    /// <summary>Control characters of a message must not change the terminal.</summary>
+    /// <summary>Replaces a control character with "?", so that a message cannot send commands to the terminal.</summary>
     private static byte Harmless(byte character) =>
         character is (< 32 and not (byte)'\n' and not (byte)'\t') or 127 ? (byte)'?' : character;
 }

@@ -10,25 +10,30 @@ namespace RaftMQ.Cli.Messages;
 /// </summary>
 internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput output)
 {
-    /// <summary>The most messages of one request.</summary>
+    /// <summary>The maximum number of messages in one receive request.</summary>
     private const int MaxAtATime = 100;
 
-    /// <summary>Cancelling a request could lose its response with the messages. So each long poll is short.</summary>
+    /// <summary>
+    /// The duration of one long poll. It is short because the receiver never cancels a request in order to stop: that could lose
+    /// a response with messages.
+    /// </summary>
     private const int WaitMs = 1_000;
 
     private readonly List<string> _kept = [];
 
-    /// <summary>Whether messages return to the queue at the end.</summary>
+    /// <summary>Whether the messages are returned to the queue at the end, instead of being accepted (<c>--keep</c>).</summary>
     public bool Keeps { get; init; }
 
     /// <summary>Whether the receiver waits for more messages when the queue is empty.</summary>
     public bool Waits { get; init; }
 
-    /// <summary>How many messages were written, and accepted too late.</summary>
+    /// <summary>
+    /// The number of messages that were written, but whose receipt was no longer valid when they were accepted.
+    /// </summary>
     public int Late { get; private set; }
 
     /// <summary>Receives messages.</summary>
-    /// <param name="max">The maximum number.</param>
+    /// <param name="max">The maximum number of messages to receive.</param>
     /// <param name="stop">Stops the receiver. Messages that were not written return to the queue.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
     public async Task ReceiveAsync(long max, CancellationToken stop)

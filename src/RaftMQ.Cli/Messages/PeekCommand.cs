@@ -10,10 +10,12 @@ namespace RaftMQ.Cli.Messages;
 /// <summary><c>raftmq peek</c>: shows messages and changes nothing.</summary>
 internal static class PeekCommand
 {
-    /// <summary>A table shows only the beginning of each message.</summary>
+    /// <summary>
+    /// The number of bytes of each body that are requested for a table. A table shows only the beginning of a body.
+    /// </summary>
     private const int BodyBytesOnTerminal = 1_024;
 
-    /// <summary>The most that the API allows.</summary>
+    /// <summary>The maximum number of bytes of each body that the API returns when peeking.</summary>
     private const int MaxBodyBytes = 1_048_576;
 
     public static Command Build()

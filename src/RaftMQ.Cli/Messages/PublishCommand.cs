@@ -56,7 +56,8 @@ internal static class PublishCommand
         ApiReply<PublishResponse> reply = await call.Api.PublishAsync(destination, properties, body.ToArray(), call.Cancellation);
         PublishedMessageResponse message = reply.Value.Messages[0];
 
-        // Without an id, a duplicate means only that this command has retried its request.
+        // Report a duplicate only if the user has given a deduplication id. Otherwise a duplicate means only that this command
+        // has retried its request.
         bool isDuplicate = properties.ContainsKey(DeduplicationId) && message.Duplicate == true;
         string text = isDuplicate ? "duplicate: a message with this deduplication id was published before"
             : $"published {message.Id}";

@@ -41,7 +41,7 @@ internal sealed class PublishTarget
     }
 
     /// <summary>Reads the command line.</summary>
-    /// <param name="properties">Gets the routing key.</param>
+    /// <param name="properties">The properties of the message. This method adds the routing key.</param>
     /// <returns>The queue or the exchange, and the body if it is given.</returns>
     public (Destination Destination, string? Body) Read(ParseResult arguments, JsonObject properties)
     {

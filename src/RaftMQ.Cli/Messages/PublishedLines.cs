@@ -3,12 +3,14 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 
-/// <summary>Says which lines of a request are stored, and where to continue.</summary>
+/// <summary>
+/// Interprets the reply to a request that publishes lines: which lines are stored, and at which line the user can continue.
+/// </summary>
 /// <param name="first">The number of the first line in the request. All earlier lines are stored.</param>
 /// <param name="count">How many lines the request has.</param>
 internal sealed class PublishedLines(ApiReply<PublishResponse> reply, long first, int count)
 {
-    /// <summary>What happened and how to continue; null if all lines are stored.</summary>
+    /// <summary>The error message, with advice on how to continue; null if all lines are stored.</summary>
     public string? Problem
     {
         get
@@ -30,9 +32,9 @@ internal sealed class PublishedLines(ApiReply<PublishResponse> reply, long first
         }
     }
 
-    /// <summary>What is stored of a file.</summary>
-    /// <param name="next">The first line that is not stored for certain.</param>
-    /// <param name="lastUnknown">The last line that may be stored or not, if there is one.</param>
+    /// <summary>Returns a text that tells the user which lines of the input are stored.</summary>
+    /// <param name="next">The number of the first line that is not known to be stored.</param>
+    /// <param name="lastUnknown">The number of the last line whose outcome is unknown; null if there is no such line.</param>
     public static string Progress(long next, long? lastUnknown)
     {
         string stored = next == 1 ? "no line is stored"

@@ -7,7 +7,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
 
-/// <summary><c>raftmq bind</c>: says which messages of an exchange go to a queue.</summary>
+/// <summary><c>raftmq bind</c>: adds or removes a binding, which routes messages from an exchange to a queue.</summary>
 internal static class BindCommand
 {
     public static Command Build()

@@ -60,7 +60,10 @@ internal static class ExplainCommand
     private static T? Found<T>(ApiReply<T> reply)
         where T : class => reply.IsMissing ? null : reply.Value;
 
-    /// <summary>When the first message leaves a state. Only the first 100 messages in the state count.</summary>
+    /// <summary>
+    /// Returns the earliest time at which a message leaves the given state, as text; null if there is no such time. Only the
+    /// first 100 messages in the state are examined.
+    /// </summary>
     private static async Task<string?> FirstDeadlineAsync(ApiCall call, string queue, string state)
     {
         PeekResponse first = (await call.Api.PeekAsync(queue, state, MaxPeeked, maxBodyBytes: 0, call.Cancellation)).Value;

@@ -12,7 +12,7 @@ namespace RaftMQ.Cli.Queues;
 /// </summary>
 internal sealed class Field
 {
-    /// <summary>Stands for <c>null</c> on the command line.</summary>
+    /// <summary>The word that stands for <c>null</c> on the command line.</summary>
     public const string None = "none";
 
     private readonly Func<OptionResult, JsonNode?> _read;

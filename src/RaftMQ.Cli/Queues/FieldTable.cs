@@ -35,7 +35,7 @@ internal static class FieldTable
         Field.Flag("internal", "Accept messages from other exchanges only."),
     ];
 
-    /// <summary>What a message can have besides its body and its headers.</summary>
+    /// <summary>The properties of a message, apart from its body and its headers.</summary>
     public static Field[] MessageProperties() =>
     [
         Field.Number("priority", "Messages with a higher priority are received first."),
@@ -58,7 +58,7 @@ internal static class FieldTable
         }
     }
 
-    /// <summary>The fields that the command line has.</summary>
+    /// <summary>Returns a request object with the fields whose options are given on the command line.</summary>
     public static JsonObject Read(this Field[] fields, ParseResult arguments)
     {
         var request = new JsonObject();

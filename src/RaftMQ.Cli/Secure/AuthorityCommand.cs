@@ -4,8 +4,8 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>
-/// <c>raftmq secure authority</c>: replaces the authority while the cluster runs. First all nodes and users trust both
-/// authorities, then they get new certificates, then they stop trusting the old authority.
+/// <c>raftmq secure authority</c>: replaces the certificate authority while the cluster runs. First all nodes and users trust
+/// both authorities, then they get new certificates, then they stop trusting the old authority.
 /// </summary>
 internal static class AuthorityCommand
 {

@@ -6,9 +6,9 @@ using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Cli.Secure;
 
-/// <summary>The authority of a cluster, which signs certificates with ECDSA P-256 keys.</summary>
+/// <summary>The certificate authority of a cluster. It signs certificates with ECDSA P-256 keys.</summary>
 /// <param name="Signer">The certificate of the authority, with its key.</param>
-/// <param name="Trusted">All authorities of the cluster. During a change there are two.</param>
+/// <param name="Trusted">All trusted authorities of the cluster. There are two while the authority is being replaced.</param>
 internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyList<X509Certificate2> Trusted)
 {
     /// <summary>How long a new authority is valid.</summary>
@@ -16,7 +16,9 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
 
     private const int SerialBytes = 16;
 
-    /// <summary>A certificate is valid from slightly before its creation, because the clocks of machines differ.</summary>
+    /// <summary>
+    /// The time by which the start of a certificate's validity is backdated, because the clocks of machines differ.
+    /// </summary>
     private static readonly TimeSpan ClockTolerance = TimeSpan.FromHours(1);
 
     private static readonly string[] LoopbackNames = ["localhost", "127.0.0.1", "::1"];
@@ -41,7 +43,7 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
         certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())));
 
-    /// <summary>The private key of a certificate from this class, as text.</summary>
+    /// <summary>Returns the private key of a certificate that this class has created, in PEM format.</summary>
     public static string KeyOf(X509Certificate2 certificate)
     {
         using ECDsa key = certificate.GetECDsaPrivateKey()!;

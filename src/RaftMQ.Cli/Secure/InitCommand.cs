@@ -13,7 +13,9 @@ namespace RaftMQ.Cli.Secure;
 /// </summary>
 internal static class InitCommand
 {
-    /// <summary>About 139 bits. Characters that look alike are left out.</summary>
+    /// <summary>
+    /// The length of the generated password, which gives about 139 bits. Its alphabet omits characters that look alike.
+    /// </summary>
     private const int PasswordLength = 24;
     private const string PasswordCharacters = "abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
@@ -106,7 +108,10 @@ internal static class InitCommand
         }
     }
 
-    /// <summary>The password file may be inside the new folder. Without the password, the folder is useless.</summary>
+    /// <summary>
+    /// Writes the administrator's password to a file, which may be inside the new folder. If the write fails, the new folder is
+    /// deleted, because the folder is useless without the password.
+    /// </summary>
     private static void WritePassword(string file, string password, string newFolder)
     {
         try

@@ -9,7 +9,7 @@ namespace RaftMQ.Cli.Secure;
 /// <summary><c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.</summary>
 internal static class IssueCommands
 {
-    /// <summary>The limit of a common name (RFC 5280, appendix A).</summary>
+    /// <summary>The maximum length of a certificate's common name (RFC 5280, appendix A).</summary>
     private const int MaxNameLength = 64;
 
     public static Command BuildNode() => Build(

@@ -17,13 +17,15 @@ internal static class SecretFiles
         }
         else if (!Directory.Exists(folder))
         {
-            // The library gives the mode only to the last folder of the path.
+            // Create each parent separately, because .NET sets the file mode only on the last folder of the path.
             CreateFolder(Path.GetDirectoryName(Path.GetFullPath(folder))!);
             Directory.CreateDirectory(folder, OwnerFile | UnixFileMode.UserExecute);
         }
     }
 
-    /// <summary>Creates or replaces files. The files get their names, in this order, when all of them are on the disk.</summary>
+    /// <summary>
+    /// Creates or replaces files. All files are first written under temporary names, and then renamed in the given order.
+    /// </summary>
     public static void Write(string folder, params (string Name, string Text)[] files)
     {
         CreateFolder(folder);

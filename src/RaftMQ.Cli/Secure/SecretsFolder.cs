@@ -4,7 +4,8 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>
-/// The folder of <c>raftmq secure</c>: the authority, a TLS folder for each node, and one for each user with a certificate.
+/// The folder that <c>raftmq secure</c> manages. It holds the certificate authority, a TLS folder for each node, and a TLS folder
+/// for each user that has a certificate.
 /// </summary>
 internal sealed class SecretsFolder(string path)
 {
@@ -34,7 +35,7 @@ internal sealed class SecretsFolder(string path)
             (TlsFiles.KeyFile, CertificateAuthority.KeyOf(certificate)),
             (TlsFiles.CertificateFile, Pem.Of(certificate)));
 
-    /// <summary>The folder of the node with this first host name or address.</summary>
+    /// <summary>Returns the TLS folder of a node. The folder is named after the node's first host name or address.</summary>
     public string NodeFolder(string host) => Path.Combine(path, host.Replace(':', '_').Replace('*', '_'));
 
     public string ClientFolder(string user) => Path.Combine(path, Clients, user);
@@ -55,8 +56,8 @@ internal sealed class SecretsFolder(string path)
     }
 
     /// <summary>
-    /// Writes the authority, and its <c>ca.crt</c> into all folders. The key is last: after an interruption the old key still
-    /// signs, and all folders still trust the old key.
+    /// Writes the authority, and copies its <c>ca.crt</c> into all TLS folders. The key is written last. So after an interruption
+    /// the old key still signs, and all folders still trust the old key.
     /// </summary>
     public void WriteAuthority(CertificateAuthority authority)
     {

@@ -8,7 +8,9 @@ namespace RaftMQ.Cli.Secure;
 /// <summary><c>raftmq secure</c>: creates certificates. It needs no running node.</summary>
 internal static class SecureCommand
 {
-    /// <summary>Apple's systems refuse certificates of servers with more than 825 days.</summary>
+    /// <summary>
+    /// The default validity of a certificate. Apple's systems refuse server certificates that are valid for more than 825 days.
+    /// </summary>
     public const int DefaultDays = 730;
 
     /// <summary>The description of an argument that names a node.</summary>
@@ -69,7 +71,7 @@ internal static class SecureCommand
         }
     }
 
-    // The library also reads "1" as the address 0.0.0.1, and "[::1]:80" as ::1.
+    // An IP address must be in its usual form. IPAddress.TryParse alone also reads "1" as 0.0.0.1, and "[::1]:80" as ::1.
     private static bool IsHost(string host) =>
         IPAddress.TryParse(host, out IPAddress? address) ? address.ToString() == host || (host.Contains(':') && host[0] != '[')
         : host.Length <= MaxHostLength && (host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host).Split('.').All(

@@ -106,7 +106,8 @@ internal static class ClassroomCommand
                     Forward = false,
                     Bootstrap = BootstrapPolicy.Majority,
 
-                    // The tests of the course expect a new leader before they send any request.
+                    // The cluster never goes idle, because the tests of the course expect a new leader before they send any
+                    // request.
                     IdleAfterMilliseconds = null,
                 },
             },
@@ -125,6 +126,6 @@ internal static class ClassroomCommand
         };
     }
 
-    // The list counts from 0 and nodes from 1, because node 0 does not exist.
+    // Converts an index in the address list, which starts at 0, to a node id, which starts at 1.
     private static NodeId Number(int index) => new((uint)index + 1);
 }

@@ -121,7 +121,7 @@ internal static partial class ServeCommand
             Listeners = listen.Listeners,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
 
-            // A proxy on the same machine would make every client a guest.
+            // With TLS the guest is off by default, because a proxy on the same machine would make every client a guest.
             Access = configuration.Access with
             {
                 Guest = configuration.Guest ?? (configuration.TlsFolder is null ? GuestAccess.Loopback : GuestAccess.Off),

@@ -16,7 +16,7 @@ internal sealed class Confirmation(TextReader? terminal, TextWriter output)
     /// <summary><c>--yes</c></summary>
     public static Option<bool> Yes() => new("--yes") { Description = "Do not ask. Required if there is no terminal." };
 
-    /// <summary>Continues only if a person agrees.</summary>
+    /// <summary>Asks the user for confirmation, and throws unless the user agrees.</summary>
     /// <param name="loss">What would be lost, for example <c>jobs and its 3 messages will be deleted</c>.</param>
     /// <exception cref="CommandFailedException">The user has not confirmed.</exception>
     public void Require(string loss)

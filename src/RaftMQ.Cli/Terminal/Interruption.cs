@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace RaftMQ.Cli.Terminal;
 
-/// <summary>Lets a command finish its step after Ctrl-C or SIGTERM. A second signal ends the process at once.</summary>
+/// <summary>
+/// Handles Ctrl-C and SIGTERM so that a command can finish its current step. A second signal ends the process at once.
+/// </summary>
 internal sealed class Interruption : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();

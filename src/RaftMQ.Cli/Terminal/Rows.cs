@@ -7,7 +7,7 @@ namespace RaftMQ.Cli.Terminal;
 /// <summary>Makes tables from the JSON of responses, so that tables and <c>--json</c> have the same names.</summary>
 internal static class Rows
 {
-    /// <summary>A line for each item of a list in a response.</summary>
+    /// <summary>Returns a table with a row for each item of a list in a response.</summary>
     /// <param name="fields">The columns, by their names in the API.</param>
     public static Table Of(ApiReply reply, string list, params string[] fields)
     {
@@ -20,7 +20,7 @@ internal static class Rows
         return table;
     }
 
-    /// <summary>A line for each field of a response, and of the objects in that response.</summary>
+    /// <summary>Returns a table with a row for each field of a response, including the fields of nested objects.</summary>
     public static Table Of(ApiReply reply)
     {
         var table = new Table();

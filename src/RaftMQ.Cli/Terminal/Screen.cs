@@ -18,12 +18,12 @@ internal sealed class Screen : IDisposable
 
     public Screen(TextWriter terminal) => (_terminal = terminal).Write(Enter);
 
-    /// <summary>Breaks long lines, and leaves out the lines that would scroll.</summary>
+    /// <summary>Replaces the screen with a text. Long lines are wrapped, and lines below the last row are left out.</summary>
     /// <param name="width">The columns of the terminal; 0 if unknown.</param>
     /// <param name="height">The rows of the terminal; 0 if unknown.</param>
     public void Show(string text, int width, int height)
     {
-        // A terminal wraps a line that reaches its last column.
+        // Leave the last column empty, because a terminal wraps a line that reaches its last column.
         int columns = (width > 1 ? width : 80) - 1;
         IEnumerable<string> rows = text.Split('\n').SelectMany(line => Wrap(line, columns)).Take(height > 0 ? height : 24);
         _terminal.Write(new StringBuilder(Home).AppendJoin(ClearLine + "\n", rows).Append(ClearRest).ToString());

@@ -4,10 +4,10 @@ using System.Text.Json;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Lines with columns, below their titles. On a terminal the columns are aligned. Otherwise a tab separates the columns, and
-/// nothing is cut.
+/// A text table. On a terminal the columns are aligned and long cells are cut. Otherwise a tab separates the columns, and nothing
+/// is cut.
 /// </summary>
-/// <param name="titles">The titles of the columns; empty if the first column says everything.</param>
+/// <param name="titles">The titles of the columns; empty for a table without a title row.</param>
 internal sealed class Table(params string[] titles)
 {
     private const int MaxCharacters = 60;

@@ -12,7 +12,9 @@ internal sealed class PasswordOptions
     private const int MinCharacters = UserRules.MinPasswordLength;
     private const int MaxCharacters = UserRules.MaxPasswordLength;
 
-    /// <summary>With this alphabet, a password has 142 bits. No character needs quoting.</summary>
+    /// <summary>
+    /// The length of a generated password, which gives 142 bits. No character of its alphabet needs quoting in a shell.
+    /// </summary>
     private const int GeneratedCharacters = 24;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 

@@ -38,7 +38,7 @@ internal sealed class PermissionOptions
 
     public string HostOf(ApiCall call) => call.Get(_host) ?? DefaultHost;
 
-    /// <summary>Reads and checks the patterns that are named; null if there is none.</summary>
+    /// <summary>Reads and checks the permission patterns on the command line; null if no pattern is given.</summary>
     /// <param name="revokes">Whether the command removes the permissions.</param>
     /// <exception cref="CommandFailedException">The options or a pattern are wrong.</exception>
     public JsonObject? Read(ApiCall call, bool revokes = false)
@@ -67,8 +67,10 @@ internal sealed class PermissionOptions
         return patterns.Count > 0 ? patterns : null;
     }
 
-    /// <summary>The request that sets the named patterns, and keeps the other patterns of the user.</summary>
-    /// <param name="user">Null for a new user.</param>
+    /// <summary>
+    /// Builds the request that sets the patterns given on the command line, and keeps the other patterns of the user.
+    /// </summary>
+    /// <param name="user">The user as currently stored; null for a new user.</param>
     public SetPermissionRequest RequestOf(ApiCall call, JsonObject named, UserResponse? user)
     {
         PermissionResponse? present = user?.Permissions.FirstOrDefault(each => each.Vhost == HostOf(call));

@@ -71,7 +71,7 @@ internal static class TokenCommand
     {
         var id = new Argument<string>("ID") { Description = "Id of the token, as `raftmq token list` shows it." };
 
-        // A secret must not go into the path of a request, which a node may log.
+        // Refuse anything but an id. The value goes into the path of a request, which a node may log, so it must not be a secret.
         id.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !text.All(char.IsAsciiHexDigit))

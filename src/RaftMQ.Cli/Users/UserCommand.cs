@@ -92,7 +92,7 @@ internal static class UserCommand
             (string? password, string? generated) = passwords.Read(call);
             var fields = new SetUserRequest(password, call.Get(role));
 
-            // The permissions come first. A new role or password may end the login of this command.
+            // Set the permissions first, because a new role or password may invalidate the login that this command uses.
             ApiReply<UserResponse>? reply = patterns is null && !call.Get(revoke) ? null
                 : await SetPermissionsAsync(call, permissions, user, patterns);
             if (fields is not { Password: null, Role: null })
@@ -124,7 +124,7 @@ internal static class UserCommand
         });
     }
 
-    /// <param name="patterns">Null removes the permissions.</param>
+    /// <param name="patterns">The patterns to set; null to remove the permissions.</param>
     private static async Task<ApiReply<UserResponse>> SetPermissionsAsync(
         ApiCall call, PermissionOptions permissions, string user, JsonObject? patterns)
     {

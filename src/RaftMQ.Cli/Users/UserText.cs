@@ -26,7 +26,10 @@ internal static class UserText
         return table;
     }
 
-    /// <summary>Prints a changed user. A generated password is alone on standard output.</summary>
+    /// <summary>
+    /// Prints the result of creating or changing a user. If a password was generated, standard output gets only the password, and
+    /// the other text goes to standard error.
+    /// </summary>
     /// <param name="done">What has happened, in one word.</param>
     /// <param name="generated">The password, if the command has generated it.</param>
     public static void Print(ApiCall call, ApiReply<UserResponse> reply, string done, string? generated)
@@ -54,8 +57,8 @@ internal static class UserText
     }
 
     /// <summary>
-    /// Prints a generated password before a command fails. The new password may be in force, and the old password may have been
-    /// the only login of the administrator.
+    /// Prints a generated password although the command is about to fail. The cluster may have stored the new password, and the
+    /// administrator may have no other way to log in.
     /// </summary>
     public static void PrintAfterFailure(ApiCall call, string? generated)
     {

@@ -4,12 +4,14 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Watching;
 
-/// <summary>The overview for a terminal. What is wrong comes first.</summary>
+/// <summary>Formats the overview of the cluster for a terminal. The problems come first.</summary>
 internal static class OverviewText
 {
     private const string Unknown = "-";
 
-    /// <summary>More problems would push the nodes and the messages off a small screen.</summary>
+    /// <summary>
+    /// The maximum number of problems that are shown. More would push the nodes and the messages off a small screen.
+    /// </summary>
     private const int MaxProblems = 5;
 
     public static string Of(Overview overview)
@@ -17,7 +19,8 @@ internal static class OverviewText
         string head = $"{(overview.Leader is { } leader ? $"node {leader} leads" : "no leader")}, term {overview.Term}; "
             + $"as node {overview.Node} reports it at {TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(overview.TimeMs))}";
 
-        // A stale node may know no members. Otherwise only the rights of the user hide them.
+        // The list of nodes is empty in two cases: the node is stale and does not know the members, or the user lacks the role to
+        // see them. Only the second case is reported as a missing role.
         bool isLimited = overview.Nodes.Count == 0 && !overview.Stale;
         string[] parts =
         [
@@ -34,7 +37,7 @@ internal static class OverviewText
             new[] { $"{problem.Severity.ToUpperInvariant()}: {problem.Text}", $"  {problem.Advice}" });
         string more = problems.Count > MaxProblems ? $"\nand {problems.Count - MaxProblems} more; --json shows all" : "";
 
-        // Clients choose the names of queues and virtual hosts.
+        // Escape the lines, because they contain names of queues and virtual hosts, which clients choose.
         return problems.Count == 0 ? ifNone : string.Join('\n', lines.Select(Table.Printable)) + more;
     }
 

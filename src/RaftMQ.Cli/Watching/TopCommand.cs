@@ -9,7 +9,9 @@ namespace RaftMQ.Cli.Watching;
 /// <summary><c>raftmq top</c>: the overview in a terminal.</summary>
 internal static class TopCommand
 {
-    /// <summary>A node takes a new sample after a second, not before.</summary>
+    /// <summary>
+    /// The refresh interval. It is slightly over a second, because a node takes a new sample at most once a second.
+    /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(1_020);
 
     public static Command Build()
@@ -40,7 +42,9 @@ internal static class TopCommand
         return command;
     }
 
-    /// <summary>Rates need two samples.</summary>
+    /// <summary>
+    /// Returns an overview that has rates. A node needs two samples for rates, so the overview may be read once more.
+    /// </summary>
     private static async Task<Overview> WithRatesAsync(Overview first, ApiClient api, CancellationToken cancellation)
     {
         if (first.Rates is not null || first.Stale)

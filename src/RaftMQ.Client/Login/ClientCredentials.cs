@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 
-/// <summary>How a command logs in, and which nodes the command trusts.</summary>
+/// <summary>The login of a command, and the certificate authorities that the command trusts.</summary>
 public sealed class ClientCredentials
 {
     /// <summary>No login. The authorities of the system are trusted.</summary>
@@ -31,7 +31,9 @@ public sealed class ClientCredentials
     /// <summary>The connect timeout, which includes the TLS handshake.</summary>
     public static TimeSpan ConnectTimeoutOf(Uri url) => TimeSpan.FromSeconds(url.Scheme == Uri.UriSchemeHttps ? 4 : 2);
 
-    /// <summary>Requires that a password or a token may be sent to an address.</summary>
+    /// <summary>
+    /// Requires that an address is safe for a password or a token: it uses TLS or loopback, or the user has allowed clear text.
+    /// </summary>
     /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
     public void RequirePrivate(Uri url)
     {
@@ -45,7 +47,7 @@ public sealed class ClientCredentials
     }
 
     /// <summary>
-    /// Creates a client without a response timeout, which follows no redirect. If the login or the certificate of a node is
+    /// Creates an HTTP client that has no response timeout and follows no redirects. If the login or the certificate of a node is
     /// refused, a request throws a <see cref="CommandFailedException"/>.
     /// </summary>
     /// <param name="url">The first node. All other nodes must have the same scheme.</param>

@@ -8,7 +8,9 @@ namespace RaftMQ.Client.Login;
 /// <summary>Reads the certificates of a client from PEM files.</summary>
 public static class ClientFiles
 {
-    /// <summary>The certificates of all public authorities together need a quarter of this size.</summary>
+    /// <summary>
+    /// The maximum size of a PEM file. The certificates of all public authorities together need a quarter of this size.
+    /// </summary>
     private const int MaxCharacters = 1024 * 1024;
 
     /// <summary>Reads <c>tls.crt</c> and <c>tls.key</c>.</summary>

@@ -27,14 +27,16 @@ public static class ClientVariables
     /// <summary>Allows secrets in clear text. A node has a setting with the same variable.</summary>
     public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
 
-    /// <summary>A node ignores these variables, and does not report them as unknown settings.</summary>
+    /// <summary>
+    /// The names of all variables above. A node ignores these variables, and does not report them as unknown settings.
+    /// </summary>
     public static IReadOnlyList<string> All { get; } =
         [User, Password, Token, Authorities, Certificate, Passphrase, AllowInsecure];
 
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
     public static string? Read(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    /// <summary>The login with the user or the token in the environment; null for neither.</summary>
+    /// <summary>Returns the Authorization header for the user or the token in the environment; null if neither is set.</summary>
     /// <exception cref="CommandFailedException">The variables contradict each other, or the password is missing.</exception>
     public static AuthenticationHeaderValue? ReadAuthorization() => (Read(User), Read(Token)?.Trim()) switch
     {
@@ -46,7 +48,7 @@ public static class ClientVariables
         _ => Read(Password) is null ? null : throw Invalid($"{Password} is set, but no user; give --user NAME or set {User}"),
     };
 
-    /// <summary>The login of a user with a password.</summary>
+    /// <summary>Returns the Authorization header for a user who logs in with a password.</summary>
     /// <param name="readPassword">By default the password comes from the environment, or else from the terminal.</param>
     /// <exception cref="CommandFailedException">The name is invalid, or the password is missing.</exception>
     public static AuthenticationHeaderValue PasswordLoginOf(string user, Func<string>? readPassword = null)

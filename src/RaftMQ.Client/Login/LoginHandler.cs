@@ -54,7 +54,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         return response;
     }
 
-    /// <summary>A port with TLS responds to a request in clear text with one line of advice.</summary>
+    /// <summary>Whether the response is the one-line advice that a TLS port sends when it gets a request in clear text.</summary>
     private async Task<bool> AsksForTlsAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         if (scheme != Uri.UriSchemeHttp || response.StatusCode != HttpStatusCode.BadRequest
@@ -79,7 +79,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
             return null;
         }
 
-        // Other errors have these codes, too. The buffer lets the caller read the body again.
+        // Other errors use these status codes too, so check the body. Buffer the body, so that the caller can read it again.
         await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
         ProblemResponse? problem =
             ApiJson.TryRead<ProblemResponse>(ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)));

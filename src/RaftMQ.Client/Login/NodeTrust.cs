@@ -9,7 +9,7 @@ internal static class NodeTrust
 {
     private const int MaxNamesShown = 8;
 
-    /// <summary>The rules for the chain of a node. Nothing is downloaded.</summary>
+    /// <summary>Returns the policy for validating the certificate chain of a node. The validation downloads nothing.</summary>
     /// <param name="authorities">The trusted authorities; null for those of the system.</param>
     public static X509ChainPolicy PolicyOf(X509Certificate2Collection? authorities)
     {
@@ -23,9 +23,9 @@ internal static class NodeTrust
         return policy;
     }
 
-    /// <summary>Returns true if the framework has found no error.</summary>
+    /// <summary>The callback that validates the certificate of a node. Returns true if .NET has found no error.</summary>
     /// <exception cref="CommandFailedException">
-    /// The framework has found an error. A result of false could not say which error.
+    /// The certificate is invalid. The method throws, because returning false would lose the reason.
     /// </exception>
     public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         errors == SslPolicyErrors.None

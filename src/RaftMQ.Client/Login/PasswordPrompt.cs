@@ -17,7 +17,7 @@ public static class PasswordPrompt
             return null;
         }
 
-        // The first use of the keyboard turns the echo off. The echo must be off before the prompt appears.
+        // Reading KeyAvailable turns the terminal's echo off. The echo must be off before the prompt appears.
         _ = Console.KeyAvailable;
         Console.Error.Write(question);
         var typed = new StringBuilder();

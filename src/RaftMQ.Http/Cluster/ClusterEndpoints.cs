@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Cluster;
 /// <summary>The members of the cluster and its limits (<c>docs/reference/cluster.md</c>). Every change is idempotent.</summary>
 internal static class ClusterEndpoints
 {
-    /// <summary>A member and its addresses need far less.</summary>
+    /// <summary>The maximum size of a request body on these routes. A member and its addresses need far less.</summary>
     private static readonly BodyLimit _bodyLimit = new(4 * 1024);
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -32,11 +32,11 @@ internal static class ClusterEndpoints
     internal static async Task<Ok<ClusterReport>> GetClusterAsync(BrokerSession session) =>
         TypedResults.Ok(await session.GetClusterAsync());
 
-    /// <summary>Show the limits in force.</summary>
+    /// <summary>Show the current limits of the cluster.</summary>
     internal static Ok<ClusterLimitValues> GetLimits(BrokerSession session) => ResponseOf(session.GetClusterLimits());
 
     /// <summary>Change the limits that the body names.</summary>
-    /// <response code="200">All limits in force.</response>
+    /// <response code="200">All limits of the cluster, after the change.</response>
     internal static async Task<Ok<ClusterLimitValues>> ChangeLimitsAsync(BrokerSession session, JsonBody<ClusterLimitValues> body)
     {
         ClusterLimitValues values = body.Value.Count > 0 ? body.Value : throw FieldRule.Refused(
@@ -48,7 +48,7 @@ internal static class ClusterEndpoints
     }
 
     /// <summary>Transfer leadership.</summary>
-    /// <param name="forward">A follower forwards the change to the leader, and does not redirect.</param>
+    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">Leadership was transferred.</response>
     /// <response code="307">Another node leads; Location has its address.</response>
     internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> TransferLeadershipAsync(
@@ -57,7 +57,7 @@ internal static class ClusterEndpoints
 
     /// <summary>Add a member, or let it replace another member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">A follower forwards the change to the leader, and does not redirect.</param>
+    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
     /// <response code="307">Another node leads; Location has its address.</response>
     internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> AddMemberAsync(
@@ -67,7 +67,7 @@ internal static class ClusterEndpoints
 
     /// <summary>Change the addresses of a member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">A follower forwards the change to the leader, and does not redirect.</param>
+    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
     /// <response code="307">Another node leads; Location has its address.</response>
     internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> MoveMemberAsync(
@@ -76,7 +76,7 @@ internal static class ClusterEndpoints
 
     /// <summary>Remove a member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">A follower forwards the change to the leader, and does not redirect.</param>
+    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
     /// <response code="307">Another node leads; Location has its address.</response>
     internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> RemoveMemberAsync(

@@ -40,13 +40,15 @@ public sealed class ClientConnections(HttpOptions options)
         "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nConnection: close\r\n"u8
         + "Content-Type: application/json\r\nContent-Length: 16\r\n\r\n{\"success\":true}"u8;
 
-    /// <summary>The node is about to stop.</summary>
+    /// <summary>Called when the node is about to stop. Ends long polls, and makes each response close its connection.</summary>
     public void BeginDraining() => _draining.Cancel();
 
     /// <summary>Connection middleware that enforces the limit. It must run before HTTP.</summary>
     public ConnectionDelegate Bound(ConnectionDelegate next) => Bound(next, RefuseAsync);
 
-    /// <summary>Passes a connection over the limit to <paramref name="refuse"/>.</summary>
+    /// <summary>
+    /// Connection middleware that enforces the limit, and passes each connection over the limit to <paramref name="refuse"/>.
+    /// </summary>
     public ConnectionDelegate Bound(ConnectionDelegate next, ConnectionDelegate refuse) => async connection =>
     {
         try
@@ -73,7 +75,7 @@ public sealed class ClientConnections(HttpOptions options)
         using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
         try
         {
-            // Closing with unread bytes resets the connection, and the response may be lost. So read first.
+            // Read the request first. Closing a socket with unread bytes resets the connection, and the response may be lost.
             ReadResult read = await _silent.ReadAsync(connection, patience.Token);
             byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
@@ -86,11 +88,13 @@ public sealed class ClientConnections(HttpOptions options)
         }
     }
 
-    /// <summary>The liveness probe succeeds even if all connections are in use.</summary>
+    /// <summary>Whether a request is the liveness probe. This probe succeeds even if all connections are in use.</summary>
     private static bool IsLivenessProbe(ReadOnlySequence<byte> request) =>
         new SequenceReader<byte>(request).IsNext("GET /healthz/live "u8);
 
-    /// <summary>Whether the path of a request does not begin with <c>/v1/</c>.</summary>
+    /// <summary>
+    /// Whether a request gets its error in the format of the course API: its path does not begin with <c>/v1/</c>.
+    /// </summary>
     private static bool IsOfTheCourse(in ReadOnlySequence<byte> request)
     {
         var reader = new SequenceReader<byte>(request);

@@ -20,9 +20,9 @@ internal static class ConnectionEndpoints
     }
 
     /// <summary>List the AMQP connections of all nodes.</summary>
-    /// <param name="search">A part of id, name, clientName, user or vhost.</param>
+    /// <param name="search">List only connections with this text in their id, name, clientName, user or vhost.</param>
     /// <param name="offset">How many connections to skip. Offset and limit together are at most 1000.</param>
-    /// <param name="limit">The most connections in the response.</param>
+    /// <param name="limit">The maximum number of connections in the response.</param>
     internal static async Task<Ok<ConnectionList>> ListConnectionsAsync(
         BrokerSession session, string? search = null, [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
         [Range(1, ConnectionList.MaxListed)] int limit = 100)
@@ -34,7 +34,7 @@ internal static class ConnectionEndpoints
 
     /// <summary>Close an AMQP connection with its channels and consumers.</summary>
     /// <param name="connection">The id or the session of the connection.</param>
-    /// <param name="reason">What the client of the connection is told.</param>
+    /// <param name="reason">The reason that is sent to the AMQP client.</param>
     internal static async Task<Ok<EmptyResponse>> CloseConnectionAsync(
         BrokerSession session, string connection, string reason = DefaultReason)
     {
@@ -45,7 +45,7 @@ internal static class ConnectionEndpoints
     /// <summary>Close one channel of an AMQP connection with its consumers.</summary>
     /// <param name="connection">The id or the session of the connection.</param>
     /// <param name="channel">The id of the channel.</param>
-    /// <param name="reason">What the client of the connection is told.</param>
+    /// <param name="reason">The reason that is sent to the AMQP client.</param>
     internal static async Task<Ok<EmptyResponse>> CloseChannelAsync(
         BrokerSession session, string connection, string channel, string reason = DefaultReason)
     {

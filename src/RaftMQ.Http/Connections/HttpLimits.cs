@@ -10,75 +10,82 @@ namespace RaftMQ.Http.Connections;
 public static class HttpLimits
 {
     /// <summary>
-    /// The most connections over <see cref="HttpOptions.MaxConnections"/> that wait for their first bytes. A further connection
-    /// evicts the oldest.
+    /// The maximum number of connections over <see cref="HttpOptions.MaxConnections"/> that wait for their first request in order
+    /// to refuse it. One more such connection evicts the oldest.
     /// </summary>
     public const int MaxRefusedConnections = 64;
 
-    /// <summary>The most connections that are being closed without a response. Further connections wait to be accepted.</summary>
+    /// <summary>
+    /// The maximum number of connections that are being closed without a response. Further connections wait to be accepted.
+    /// </summary>
     public const int MaxClosingConnections = 32;
 
     /// <summary>How many connections may be open in addition to <see cref="HttpOptions.MaxConnections"/>.</summary>
     public static int ConnectionsAboveMax => MaxRefusedConnections + MaxClosingConnections;
 
-    /// <summary>The longest request line. A percent-encoded name of 255 bytes has 765 bytes.</summary>
+    /// <summary>The maximum size of a request line in bytes. A percent-encoded name of 255 bytes has up to 765 bytes.</summary>
     public const int MaxRequestLineBytes = 4 * 1024;
 
-    /// <summary>The most header fields of a request.</summary>
+    /// <summary>The maximum number of header fields in a request.</summary>
     public const int MaxHeaderCount = 64;
 
-    /// <summary>Bytes that wait to be read or sent, per connection and direction.</summary>
+    /// <summary>The maximum number of buffered bytes for each connection and direction.</summary>
     public const int MaxBufferBytes = 64 * 1024;
 
-    /// <summary>Larger bodies count towards <see cref="HttpOptions.MaxLargeBodyBytes"/>.</summary>
+    /// <summary>
+    /// The maximum size of a small body in bytes. Larger bodies count towards <see cref="HttpOptions.MaxLargeBodyBytes"/>.
+    /// </summary>
     public const int SmallBodyBytes = BodyBudget.SmallBytes;
 
-    /// <summary>How deep the JSON of a request may be nested.</summary>
+    /// <summary>The maximum nesting depth of the JSON in a request.</summary>
     public const int MaxJsonDepth = 16;
 
     /// <summary>
-    /// The most names, values and brackets in the JSON of a request. Each token needs 12 bytes after parsing, and about three
-    /// times as much during parsing.
+    /// The maximum number of tokens (names, values and brackets) in the JSON of a request. Each token needs 12 bytes after
+    /// parsing, and about three times as much during parsing.
     /// </summary>
     public const int MaxJsonTokens = 1_000_000;
 
     /// <summary>
-    /// As <see cref="MaxJsonTokens"/>, for an import of definitions. A cluster at its default limits exports about two million
+    /// The maximum number of JSON tokens in an import of definitions. A cluster at its default limits exports about two million
     /// tokens.
     /// </summary>
     public const int MaxDefinitionTokens = 3_000_000;
 
     /// <summary>
-    /// The largest body that any cluster accepts. JSON needs at most twice the bytes of a usual text, and four bytes for three in
-    /// Base64.
+    /// The upper bound for the size of a request body, whatever the limits of the cluster. It is twice the largest request: a
+    /// typical text at most doubles in JSON, and Base64 needs four bytes for three.
     /// </summary>
     public const int LargestBodyBytes = 2 * MessageBroker.MaxRequestBytes;
 
-    /// <summary>How long a connection over the limit has to read its refusal.</summary>
+    /// <summary>The time that a connection over the limit gets to send its request and to read the refusal.</summary>
     public static readonly TimeSpan RefusalPatience = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a body may be slower than <see cref="HttpOptions.MinDataBytesPerSecond"/>.</summary>
     public static readonly TimeSpan DataRateGrace = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a connection on a shared port may take to show whether it is a client or a peer.</summary>
+    /// <summary>
+    /// The timeout for the first bytes of a connection on a shared port. These bytes show whether a client or a peer has
+    /// connected.
+    /// </summary>
     public static readonly TimeSpan SniffTimeout = TimeSpan.FromSeconds(15);
 
-    // JSON may write a byte as six: \u0001.
+    // The maximum size of one byte after JSON escaping, as in \u0001.
     private const int LongestEscape = 6;
 
     // Space for braces, field names, white space, and a few unknown fields.
     private const int BodyOverheadBytes = 4 * 1024;
 
     /// <summary>
-    /// The largest request body: the largest message and topic that the cluster accepts, fully escaped, but at most
-    /// <see cref="LargestBodyBytes"/>.
+    /// Returns the maximum size of a request body in bytes: the largest message and topic that the cluster accepts, fully
+    /// escaped, but at most <see cref="LargestBodyBytes"/>.
     /// </summary>
     public static int MaxBodyBytes(EngineLimits limits) => Math.Min(
         LargestBodyBytes, (LongestEscape * (limits.MaxMessageBytes + QueueName.MaxBytes)) + BodyOverheadBytes);
 
     /// <summary>
-    /// As <see cref="MaxBodyBytes"/>, but at most the memory for large bodies, because a body is copied while it is parsed.
-    /// Twice the largest message is always allowed.
+    /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at the memory for large
+    /// bodies, because a body is copied while it is parsed. The cap always allows twice the size of the largest message.
     /// </summary>
     public static int MaxJsonBytes(EngineLimits limits, HttpOptions options) => (int)Math.Min(
         MaxBodyBytes(limits), Math.Max(options.MaxLargeBodyBytes, (2L * limits.MaxMessageBytes) + BodyOverheadBytes));

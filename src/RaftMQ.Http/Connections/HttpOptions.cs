@@ -3,10 +3,10 @@ namespace RaftMQ.Http.Connections;
 /// <summary>The configurable limits for clients: the keys <c>http.…</c> in <c>docs/reference/limits.md</c>.</summary>
 public sealed record HttpOptions
 {
-    /// <summary>The most open connections. A further connection is refused with 429 and closed.</summary>
+    /// <summary>The maximum number of open connections. A further connection is refused with 429 and closed.</summary>
     public int MaxConnections { get; init; } = 4_096;
 
-    /// <summary>The most bytes of all header fields of a request.</summary>
+    /// <summary>The maximum total size of the header fields of a request, in bytes.</summary>
     public int MaxHeaderBytes { get; init; } = 16 * 1024;
 
     /// <summary>The timeout for receiving the header fields of a request, in milliseconds.</summary>
@@ -15,7 +15,9 @@ public sealed record HttpOptions
     /// <summary>How long a connection may be idle between two requests, in milliseconds.</summary>
     public int KeepAliveMs { get; init; } = 130_000;
 
-    /// <summary>The lowest rate of a body in either direction, after <see cref="HttpLimits.DataRateGrace"/>.</summary>
+    /// <summary>
+    /// The minimum transfer rate of a request body or a response body. It applies after <see cref="HttpLimits.DataRateGrace"/>.
+    /// </summary>
     public int MinDataBytesPerSecond { get; init; } = 240;
 
     /// <summary>
@@ -25,11 +27,11 @@ public sealed record HttpOptions
     public long MaxLargeBodyBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>
-    /// The most lists and other large responses in memory; at least 2. One user gets half of this number, rounded up. Further
-    /// requests wait.
+    /// The maximum number of lists and other large responses in memory at a time; at least 2. One user may have half of this
+    /// number, rounded up. Further requests wait.
     /// </summary>
     public int MaxLists { get; init; } = 16;
 
-    /// <summary>How long a slow client may keep a list or a large body in memory that other requests need.</summary>
+    /// <summary>How long a slow client may keep a list or a large body in memory while other requests need that memory.</summary>
     public TimeSpan SlowClientPatience { get; init; } = TimeSpan.FromSeconds(5);
 }

@@ -5,15 +5,17 @@ using RaftMQ.Node.Connections;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Connections that have sent nothing yet. The oldest is evicted when there are too many, so that silent clients cannot block
-/// other clients.
+/// Tracks the connections that have sent nothing yet. The oldest is evicted when there are too many, so that silent clients
+/// cannot block other clients.
 /// </summary>
 /// <param name="max">Returns the current limit.</param>
 public sealed class SilentConnections(Func<int> max)
 {
     private readonly UnfinishedHandshakes _silent = new(max);
 
-    /// <summary>Waits for bytes.</summary>
+    /// <summary>
+    /// Waits for the next bytes of a connection. While it waits, the connection counts as silent and may be evicted.
+    /// </summary>
     /// <exception cref="OperationCanceledException">No bytes arrived in time.</exception>
     /// <exception cref="IOException">The connection has ended, or was evicted.</exception>
     public async ValueTask<ReadResult> ReadAsync(ConnectionContext connection, CancellationToken patience)

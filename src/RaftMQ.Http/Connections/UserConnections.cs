@@ -42,7 +42,7 @@ internal sealed class UserConnections(int maxConnections)
         items[this] = user;
     }
 
-    /// <summary>A connection has ended.</summary>
+    /// <summary>Called when a connection has ended. Removes the connection from the count of its user.</summary>
     public void Forget(ConnectionContext connection)
     {
         if (connection.Features.Get<IConnectionItemsFeature>()?.Items is not { } items

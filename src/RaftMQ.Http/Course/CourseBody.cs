@@ -14,7 +14,7 @@ internal static class CourseBody
 {
     private static readonly JsonReaderOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
-    /// <returns>The unchecked topic, and the message in UTF-8 or an empty array.</returns>
+    /// <returns>The topic, which is not validated yet, and the message in UTF-8. Without a message, the array is empty.</returns>
     /// <exception cref="ProblemException">The body is not an object with these fields.</exception>
     public static (string Topic, byte[] Message) Read(ReadOnlySpan<byte> body, bool hasMessage)
     {
@@ -42,7 +42,7 @@ internal static class CourseBody
         }
         catch (InvalidOperationException)
         {
-            // This is how the reader refuses "\ud800", which UTF-8 cannot encode.
+            // The JSON reader throws this exception for half of a surrogate pair, such as "\ud800", which UTF-8 cannot encode.
             throw Refused(
                 Reason.BadJson, "a string holds one half of a surrogate pair (\\ud800 to \\udfff), which is no character");
         }
@@ -75,7 +75,7 @@ internal static class CourseBody
             }
         }
 
-        // The reader throws unless only white space follows.
+        // Check for text after the object: this read throws unless only white space follows.
         reader.Read();
         string? missing = topic is null ? "topic" : hasMessage && message is null ? "message" : null;
         return missing is null ? ($"{topic}", message?.Bytes ?? [])

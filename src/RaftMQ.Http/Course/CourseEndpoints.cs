@@ -5,7 +5,9 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Http.Course;
 
-/// <summary>The API of the course assignment, to the letter (<c>docs/reference/course-api.md</c>). It ignores queries.</summary>
+/// <summary>
+/// The API exactly as the course assignment defines it (<c>docs/reference/course-api.md</c>). Query strings are ignored.
+/// </summary>
 internal static class CourseEndpoints
 {
     public const string Tag = "Course API";
@@ -26,8 +28,12 @@ internal static class CourseEndpoints
             .Produces<CourseStatusResponse>();
     }
 
-    /// <summary>The paths of this API are exact, but the router ignores case and a final slash.</summary>
-    /// <exception cref="ProblemException">A path of this API has a capital in its fixed part, or a final slash.</exception>
+    /// <summary>
+    /// Middleware that refuses inexact paths of this API. The router alone would ignore case and a final slash.
+    /// </summary>
+    /// <exception cref="ProblemException">
+    /// A path of this API has a capital letter in its fixed part, or a final slash.
+    /// </exception>
     public static Task RequireExactPathAsync(HttpContext context, RequestDelegate next)
     {
         PathString path = context.Request.Path;
@@ -71,7 +77,7 @@ internal static class CourseEndpoints
     }
 
     /// <summary>Receive the oldest message and remove it.</summary>
-    /// <remarks>With an idempotency key the message stays for a retry, until the cluster forgets the key.</remarks>
+    /// <remarks>With an idempotency key, a retry gets the same message, until the cluster forgets the key.</remarks>
     /// <param name="topic">The name of the topic.</param>
     internal static Task PopMessageAsync(HttpContext context, BrokerSession session, string topic, IdempotencyKey key)
     {

@@ -22,7 +22,10 @@ internal static class CourseResponse
     /// <summary><c>{"success":true}</c></summary>
     public static void Done(HttpResponse response, int status) => JsonResponse.Write(response, status, """{"success":true}"""u8);
 
-    /// <summary><c>{"success":false}</c>. Clients poll empty topics all the time, so this costs no exception.</summary>
+    /// <summary>
+    /// Writes <c>{"success":false}</c> for an empty topic. It throws no exception, because clients poll empty topics all the time
+    /// and exceptions are slow.
+    /// </summary>
     public static Task EmptyAsync(HttpContext context)
     {
         ProblemWriter.Write(context, new Problem(Reason.Empty));
@@ -63,7 +66,7 @@ internal static class CourseResponse
         body.Write(TopicsEnd);
         if (context.Response.HasStarted)
         {
-            // Kestrel flushes at the end of a request only if the response has not started.
+            // Flush explicitly. Kestrel flushes at the end of a request only if the response has not started.
             await body.FlushAsync(context.RequestAborted);
         }
     }

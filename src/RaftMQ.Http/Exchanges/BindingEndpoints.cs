@@ -9,7 +9,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Exchanges;
 
-/// <summary>Bindings lead messages from an exchange to queues and to other exchanges.</summary>
+/// <summary>The routes for bindings. A binding routes messages from an exchange to a queue or to another exchange.</summary>
 internal static class BindingEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)
@@ -24,9 +24,9 @@ internal static class BindingEndpoints
     }
 
     /// <summary>List all bindings, the oldest first.</summary>
-    /// <param name="search">A part of the exchange, of the target or of the routing key.</param>
+    /// <param name="search">List only bindings with this text in their exchange, target or routing key.</param>
     /// <param name="offset">How many bindings to skip.</param>
-    /// <param name="limit">The most bindings.</param>
+    /// <param name="limit">The maximum number of bindings in the response.</param>
     internal static async Task<Ok<BindingListResponse>> ListBindingsAsync(
         BrokerSession session, string? search, [Range(0, int.MaxValue)] int offset = 0, [Range(1, 1_000)] int limit = 100)
     {
@@ -40,7 +40,7 @@ internal static class BindingEndpoints
         bool HasPart(Utf8Text text) => text.Bytes.Span.IndexOf(part.Span) >= 0;
     }
 
-    /// <summary>Show which exchanges lead to a queue.</summary>
+    /// <summary>List the bindings that route messages to a queue.</summary>
     internal static async Task<Ok<BindingListResponse>> ListBindingsOfQueueAsync(BrokerSession session, string queue)
     {
         QueueName name = session.QueueNamed(queue);
@@ -61,7 +61,7 @@ internal static class BindingEndpoints
             : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
     }
 
-    /// <summary>Lead messages to a queue, or to another exchange.</summary>
+    /// <summary>Bind a queue or another exchange to this exchange.</summary>
     /// <response code="201">The binding was added.</response>
     /// <response code="200">An equal binding exists.</response>
     internal static async Task<Results<Created<CreateBindingResponse>, Ok<CreateBindingResponse>>> BindAsync(
@@ -77,7 +77,7 @@ internal static class BindingEndpoints
     /// <param name="binding">The id of the binding.</param>
     internal static async Task<Ok<EmptyResponse>> UnbindAsync(BrokerSession session, string binding, IdempotencyKey key)
     {
-        // No binding has the id 0.
+        // Text that is not a number becomes the id 0, which no binding has.
         uint id = uint.TryParse(binding, NumberStyles.None, CultureInfo.InvariantCulture, out uint parsed) ? parsed : 0;
         await session.UnbindAsync(session.VirtualHost.Id, id, key.Text);
         return TypedResults.Ok(new EmptyResponse());

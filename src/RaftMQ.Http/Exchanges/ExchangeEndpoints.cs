@@ -19,9 +19,9 @@ internal static class ExchangeEndpoints
     }
 
     /// <summary>List exchanges by name.</summary>
-    /// <param name="search">A part of the name.</param>
-    /// <param name="limit">The most exchanges.</param>
-    /// <param name="after">Only exchanges after this name.</param>
+    /// <param name="search">List only exchanges whose name contains this text.</param>
+    /// <param name="limit">The maximum number of exchanges in the response.</param>
+    /// <param name="after">List only exchanges whose name sorts after this name.</param>
     internal static async Task<Ok<ExchangeListResponse>> ListExchangesAsync(
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
     {
@@ -30,7 +30,7 @@ internal static class ExchangeEndpoints
         return TypedResults.Ok(new ExchangeListResponse([.. page.Items.Select(ResponseOf)], page.Next));
     }
 
-    /// <summary>Create an exchange, or confirm its settings.</summary>
+    /// <summary>Create an exchange, or confirm that it exists with the same settings.</summary>
     /// <response code="201">The exchange was created.</response>
     /// <response code="200">The exchange exists with the same settings.</response>
     internal static async Task<Results<Created<CreateExchangeResponse>, Ok<CreateExchangeResponse>>> CreateExchangeAsync(
@@ -62,7 +62,7 @@ internal static class ExchangeEndpoints
     }
 
     /// <summary>Delete an exchange with its bindings.</summary>
-    /// <param name="ifUnused">Only if no binding leads from the exchange.</param>
+    /// <param name="ifUnused">Delete the exchange only if it is not the source of any binding.</param>
     internal static async Task<Ok<DeleteExchangeResponse>> DeleteExchangeAsync(
         BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
     {

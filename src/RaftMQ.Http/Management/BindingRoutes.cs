@@ -73,7 +73,7 @@ internal sealed class BindingRoutes(HttpService service)
         BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
             && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span));
 
-        // As in RabbitMQ, the key is encoded once more.
+        // As in RabbitMQ, the binding's key is percent-encoded a second time for the Location header.
         context.Response.Headers.Location = $"{Uri.EscapeDataString(target)}/{Uri.EscapeDataString(QueueJson.KeyOf(added))}";
         ManagementResponse.Done(context, isNew: true);
     }
@@ -82,7 +82,7 @@ internal sealed class BindingRoutes(HttpService service)
     {
         BindingInfo binding = await FindByKeyAsync(context);
 
-        // The arguments may have 100 KB as JSON.
+        // Count this as a large response, because the arguments of a binding may have 100 KB as JSON.
         await service.Lists.EnterAsync(context);
         await JsonResponse.SendJsonAsync(
             context, ManagementResponse.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
@@ -94,7 +94,10 @@ internal sealed class BindingRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    /// <summary>Clients encode the key once or twice.</summary>
+    /// <summary>
+    /// Finds the binding that the key in the path identifies. Some clients percent-encode this key once and others twice, so both
+    /// forms match.
+    /// </summary>
     private static Task<BindingInfo> FindByKeyAsync(HttpContext context)
     {
         string key = context.RouteText("key");

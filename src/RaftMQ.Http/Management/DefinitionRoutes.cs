@@ -14,13 +14,18 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed class DefinitionRoutes(HttpService service)
 {
-    /// <summary>A queue or a policy of <c>/v1</c> has its exact form in this field. RabbitMQ ignores the field.</summary>
+    /// <summary>
+    /// The field of an export that holds the exact <c>/v1</c> form of a queue or a policy. RabbitMQ ignores the field.
+    /// </summary>
     public const string NativeField = "raftmq_native";
 
-    /// <summary>Policies of <c>/v1</c> for which RabbitMQ has no key. It would refuse them, but ignores this list.</summary>
+    /// <summary>
+    /// The list in an export for <c>/v1</c> policies whose settings have no key in RabbitMQ. RabbitMQ would refuse these policies
+    /// in its own list, but ignores this list.
+    /// </summary>
     private const string NativePolicies = "raftmq_policies";
 
-    /// <summary>The most concurrent requests of an import.</summary>
+    /// <summary>The maximum number of requests that an import executes concurrently.</summary>
     private const int AtOnce = 100;
 
     public void Map(IEndpointRouteBuilder routes)
@@ -120,7 +125,7 @@ internal sealed class DefinitionRoutes(HttpService service)
             described[NativeField] = ObjectOf(SettingValues.Of(queue.Declaration.Settings, queue.Declaration.Sets));
             if (arguments.ContainsKey("x-delivery-limit") || arguments.ContainsKey("x-dead-letter-strategy"))
             {
-                // RabbitMQ has these for quorum queues only.
+                // Export the queue as a quorum queue, because RabbitMQ allows these two arguments only for quorum queues.
                 arguments[QueueDeclaration.TypeArgument] = "quorum";
             }
         }
@@ -129,8 +134,8 @@ internal sealed class DefinitionRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Adds everything that does not exist yet, except users and their permissions. After a refusal, the earlier items stay, and
-    /// the import can be repeated.
+    /// Imports definitions: adds everything that does not exist yet, except users and their permissions. If an item is refused,
+    /// the items before it stay, and the import can be repeated.
     /// </summary>
     private async Task ImportAsync(HttpContext context)
     {
@@ -149,7 +154,7 @@ internal sealed class DefinitionRoutes(HttpService service)
             new PolicyRoutes(service, isOperator: true)
                 .SetAsync(context, HostOf(each), each.Required("name"), each.Object("value"), isImport: true));
 
-        // The highest priority first, so that no queue is under a lower policy in between.
+        // Import the highest priority first, so that a policy of lower priority never applies to a queue temporarily.
         IEnumerable<ManagementFields> policies =
             all.List("policies").Concat(all.List(NativePolicies)).OrderByDescending(policy => policy.Number("priority") ?? 0);
         await ForEachAsync(policies, policy => SetPolicyAsync(context, HostOf(policy), policy.Required("name"), policy));

@@ -15,14 +15,16 @@ internal sealed class ExchangeRoutes(HttpService service)
         routes.MapDelete("/exchanges/{vhost}/{exchange}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
     }
 
-    /// <summary>The exchange in the path. A path names the default exchange <c>amq.default</c>.</summary>
+    /// <summary>
+    /// Returns the name of the exchange in the path. In a path, <c>amq.default</c> stands for the default exchange.
+    /// </summary>
     public static Utf8Text NameOf(HttpContext context, string parameter = "exchange")
     {
         string name = context.RouteText(parameter);
         return Utf8Text.Of(name == QueueJson.DefaultExchange ? "" : name);
     }
 
-    /// <summary>Creates the exchange that an object describes, or confirms its settings.</summary>
+    /// <summary>Creates the exchange that a JSON object describes, or confirms that it exists with the same settings.</summary>
     /// <returns>Whether the exchange is new.</returns>
     public static async Task<bool> DeclareAsync(
         HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)

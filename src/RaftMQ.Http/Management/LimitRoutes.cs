@@ -7,12 +7,18 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/vhost-limits</c> and <c>/api/user-limits</c>, and the same limits as parameters of definitions.</summary>
+/// <summary>
+/// <c>/api/vhost-limits</c> and <c>/api/user-limits</c>. This class also converts limits to and from the entries of the list
+/// <c>parameters</c> in a definitions file.
+/// </summary>
 internal sealed class LimitRoutes(HttpService service)
 {
     private const string Component = "vhost-limits";
 
-    /// <summary>RabbitMQ refuses a parameter whose value has a limit that it does not know. It ignores this field.</summary>
+    /// <summary>
+    /// The field of an exported parameter for the limits that only RaftMQ has. RabbitMQ ignores this field, but would refuse an
+    /// unknown limit in the field <c>value</c>.
+    /// </summary>
     private const string OwnValue = "raftmq_value";
 
     private static readonly Resource[] _ofRabbitMq = [Resource.Queues, Resource.Connections];
@@ -35,12 +41,12 @@ internal sealed class LimitRoutes(HttpService service)
         routes.MapRead("/parameters", context => ListHostsAsync(context, ParameterOf)).Requires(Requirement.User);
     }
 
-    /// <summary>For example <c>{"max-queues": 10}</c>.</summary>
+    /// <summary>Returns limits as a JSON object, for example <c>{"max-queues": 10}</c>.</summary>
     public static JsonObject Describe(ResourceLimits limits, IEnumerable<Resource>? only = null) => new(
         limits.Resources.Intersect(only ?? limits.Resources)
             .Select(resource => KeyValuePair.Create(NameOf(ResourceRow.Of(resource)), (JsonNode?)limits[resource])));
 
-    /// <summary>The limits of a virtual host as a parameter.</summary>
+    /// <summary>Returns the limits of a virtual host as an entry of the list <c>parameters</c> in a definitions file.</summary>
     public static JsonObject ParameterOf(VirtualHostInfo host, string hostName)
     {
         var parameter = new JsonObject
@@ -61,7 +67,10 @@ internal sealed class LimitRoutes(HttpService service)
     /// <summary>Whether a parameter of a definition file has the limits of a virtual host.</summary>
     public static bool IsParameter(ManagementFields parameter) => parameter.Text("component") == Component;
 
-    /// <summary>The change that such a parameter makes. As in RabbitMQ, it removes the limits that its value lacks.</summary>
+    /// <summary>
+    /// Reads the limits of a virtual host from a parameter of a definitions file. As in RabbitMQ, the queue limit and the
+    /// connection limit are removed if the parameter does not name them.
+    /// </summary>
     public static ResourceLimits ReadParameter(ManagementFields parameter)
     {
         ResourceLimits changes = _ofRabbitMq.Aggregate(ResourceLimits.None, (all, resource) => all.With(resource, null));
@@ -82,7 +91,7 @@ internal sealed class LimitRoutes(HttpService service)
         rows.FirstOrDefault(row => NameOf(row) == name) ?? throw new ProblemException(Problem.Of(
             Reason.BadValue, $"there is no limit \"{name}\"", $"the limits are {string.Join(", ", rows.Select(NameOf))}"));
 
-    /// <summary>A negative value means no limit.</summary>
+    /// <summary>Reads the value of a limit. Returns null for a negative value, which means no limit.</summary>
     private static long? ValueOf(ManagementFields fields, string name) => fields.Number(name) switch
     {
         < 0 => null,
@@ -101,7 +110,7 @@ internal sealed class LimitRoutes(HttpService service)
         ManagementResponse.Write(context, new JsonArray([.. limited.Select(host => describe(host, host.Name.ToString()))]));
     }
 
-    /// <summary>A user without a role sees only its own limits.</summary>
+    /// <summary>Lists the limits of users. A user without a role sees only its own limits.</summary>
     private async Task ListUsersAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
@@ -129,7 +138,7 @@ internal sealed class LimitRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    /// <summary>As in RabbitMQ, removing a limit that does not exist succeeds.</summary>
+    /// <summary>Reads the change of one limit from a request. As in RabbitMQ, removing an unknown limit succeeds.</summary>
     private async Task<ResourceLimits> ReadAsync(HttpContext context, IReadOnlyList<ResourceRow> rows, bool removes)
     {
         string name = context.RouteText("limit");

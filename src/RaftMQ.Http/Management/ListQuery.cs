@@ -8,8 +8,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// Which part of a list a client asks for: <c>page</c>, <c>page_size</c>, <c>name</c>,
-/// <c>use_regex</c>, <c>sort</c>, <c>sort_reverse</c> and <c>columns</c>.
+/// The query parameters that page, filter and sort a list: <c>page</c>, <c>page_size</c>, <c>name</c>, <c>use_regex</c>,
+/// <c>sort</c>, <c>sort_reverse</c> and <c>columns</c>.
 /// </summary>
 internal sealed class ListQuery
 {
@@ -17,7 +17,10 @@ internal sealed class ListQuery
     private const int MaxPageSize = 500;
     private const int MaxColumns = 64;
 
-    /// <summary>Enough for any name. All keys are in memory at once, and arguments may have 100 KB as text.</summary>
+    /// <summary>
+    /// The maximum length of a sort key; longer values are cut. Any name fits. The limit is needed because all sort keys are in
+    /// memory at once, and the arguments of an item may have 100 KB as text.
+    /// </summary>
     private const int MaxSortCharacters = 255;
 
     private readonly string _name;
@@ -49,7 +52,7 @@ internal sealed class ListQuery
     /// <exception cref="ProblemException">A parameter is wrong.</exception>
     public static ListQuery Read(HttpRequest request) => new(request.Query);
 
-    /// <summary>Whether the client wants an item of this name.</summary>
+    /// <summary>Whether a name matches the client's filter.</summary>
     /// <exception cref="ProblemException">Matching the client's pattern has timed out.</exception>
     public bool Matches(string name) => _pattern?.Matches(name) ?? name.Contains(_name, StringComparison.OrdinalIgnoreCase);
 
@@ -79,7 +82,9 @@ internal sealed class ListQuery
     /// <summary>How many pages there are, at least one.</summary>
     public int PagesOf(int items) => Math.Max(1, (items + PageSize - 1) / PageSize);
 
-    /// <summary>The fields that the client wants.</summary>
+    /// <summary>
+    /// Returns an item with only the fields that the parameter <c>columns</c> names; all fields without that parameter.
+    /// </summary>
     public JsonObject Select(JsonObject item)
     {
         if (_columns.Length == 0)
@@ -122,7 +127,9 @@ internal sealed class ListQuery
         return node;
     }
 
-    /// <summary>Made once for each item. It does not keep the JSON of the item in memory.</summary>
+    /// <summary>
+    /// Returns the sort key for a value. The key is computed once for each item, and keeps no reference to the item's JSON.
+    /// </summary>
     private static SortKey KeyOf(JsonNode? node) => node?.GetValueKind() == JsonValueKind.Number
         ? new SortKey(double.Parse(node.ToJsonString(), CultureInfo.InvariantCulture), null)
         : new SortKey(null, node?.ToString() is { } text ? text[..Math.Min(text.Length, MaxSortCharacters)] : null);

@@ -8,8 +8,8 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// A JSON object of a request. RabbitMQ's clients send more fields than we know, and some write
-/// numbers, true and false as strings.
+/// A JSON object of a request. RabbitMQ's clients send more fields than RaftMQ knows, and some write numbers, true and false as
+/// strings.
 /// </summary>
 /// <param name="json">The object. An undefined element has no fields.</param>
 internal readonly struct ManagementFields(JsonElement json)
@@ -37,7 +37,7 @@ internal readonly struct ManagementFields(JsonElement json)
     /// <exception cref="ProblemException">The field has another type.</exception>
     public string? Text(string name) => Utf8(name) is { } text ? Encoding.UTF8.GetString(text) : null;
 
-    /// <summary>As <see cref="Text"/>, in UTF-8.</summary>
+    /// <summary>A string as UTF-8 bytes; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
     public byte[]? Utf8(string name) => Find(name) is not { } value ? null
         : value.ValueKind is JsonValueKind.String ? BoundedJson.Utf8Of(value)
@@ -48,7 +48,7 @@ internal readonly struct ManagementFields(JsonElement json)
     /// <exception cref="ProblemException">The field is missing, or has another type.</exception>
     public string Required(string name) => Text(name) ?? throw Missing(name);
 
-    /// <summary>The problem of a missing required field.</summary>
+    /// <summary>Returns the error for a required field that is missing.</summary>
     public static ProblemException Missing(string name) =>
         new(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
 

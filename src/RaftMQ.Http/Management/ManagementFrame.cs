@@ -24,7 +24,10 @@ internal static class ManagementFrame
         throw new ProblemException(Problem.Of(
             Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
 
-    /// <summary>RabbitMQ's clients know 400 and 404. Other statuses say when to retry.</summary>
+    /// <summary>
+    /// Writes an error response. Most client errors become 400 or 404, which RabbitMQ's clients expect. Login errors, and the
+    /// statuses from 413 up that tell a client when to retry, are kept.
+    /// </summary>
     private static void Refuse(HttpContext context, Problem problem)
     {
         int status = problem.Reason.Status;

@@ -22,7 +22,7 @@ internal static class ManagementPaths
         : [.. (await context.Session().ListVirtualHostsAsync()).Select(listed => listed.Host)];
 
     /// <summary>Lists the items of <see cref="HostsAsync"/>, each with the name of its virtual host.</summary>
-    /// <param name="list">Lists one virtual host, or with null all visible ones.</param>
+    /// <param name="list">Lists the items of one virtual host, or of all visible virtual hosts if the argument is null.</param>
     public static async Task<IEnumerable<(T Item, string Host)>> ListByHostAsync<T>(
         this HttpContext context, Func<uint?, Task<T[]>> list, Func<T, uint> hostOf)
     {

@@ -19,7 +19,7 @@ internal static class ManagementResponse
     public static void Write(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK) =>
         JsonResponse.Write(context.Response, status, Encode(response));
 
-    /// <summary>JSON in UTF-8.</summary>
+    /// <summary>Encodes a JSON node as UTF-8.</summary>
     public static ReadOnlySpan<byte> Encode(JsonNode response)
     {
         var body = new ArrayBufferWriter<byte>(256);
@@ -31,14 +31,17 @@ internal static class ManagementResponse
         return body.WrittenSpan;
     }
 
-    /// <summary>RabbitMQ's response to a <c>PUT</c>.</summary>
+    /// <summary>
+    /// Sets the status of a success without a body, as RabbitMQ does: 201 if something was created, otherwise 204.
+    /// </summary>
     /// <param name="isNew">Whether the request has created something.</param>
     public static void Done(HttpContext context, bool isNew = false) =>
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status204NoContent;
 
     /// <summary>
-    /// Tells the client what was accepted with a reservation. RabbitMQ's responses have no body, so the text goes into the header
-    /// <c>RaftMQ-Warning</c>. A response has at most <see cref="MaxWarnings"/> of them. Safe for concurrent calls.
+    /// Adds a warning to a successful response, for example about a setting that has no effect. RabbitMQ's responses have no
+    /// body, so the text goes into the header <c>RaftMQ-Warning</c>. A response has at most <see cref="MaxWarnings"/> warnings.
+    /// Safe for concurrent calls.
     /// </summary>
     public static void Warn(HttpContext context, string text)
     {
@@ -56,7 +59,7 @@ internal static class ManagementResponse
     /// <summary>Sends the items that the client asks for, as fast as the client reads them.</summary>
     /// <param name="context">The request, with the parameters of <see cref="ListQuery"/>.</param>
     /// <param name="nameOf">The name of an item, for the filter.</param>
-    /// <param name="toJson">Makes the object of an item.</param>
+    /// <param name="toJson">Converts an item to its JSON object.</param>
     public static async Task SendAsync<T>(
         HttpContext context, IEnumerable<T> items, Func<T, string> nameOf, Func<T, JsonObject> toJson)
     {

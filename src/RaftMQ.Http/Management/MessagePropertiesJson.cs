@@ -39,7 +39,7 @@ internal static class MessagePropertiesJson
         byte? Small(string name) => fields.Number(name) is { } number ? (byte)Math.Clamp(number, 0, byte.MaxValue) : null;
     }
 
-    /// <summary>The properties that are set.</summary>
+    /// <summary>Returns a JSON object with the properties that are set.</summary>
     public static JsonObject Write(MessageProperties properties)
     {
         var json = new JsonObject();

@@ -81,7 +81,10 @@ internal sealed class MessageRoutes(HttpService service)
         await output.FlushAsync(context.RequestAborted);
     }
 
-    /// <summary>People ask for a huge count to see all messages. That works while the queue has few enough.</summary>
+    /// <summary>
+    /// Returns the number of messages to get. People ask for a huge count to see all messages, so a count over the maximum is
+    /// accepted if the queue has no more ready messages than the maximum.
+    /// </summary>
     private static async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {
         const int Most = BrokerSession.MaxReceivedMessages;

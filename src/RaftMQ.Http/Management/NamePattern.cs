@@ -7,16 +7,18 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// The regular expression by which a client filters one list. Any user may send one, so its time
-/// and memory are limited. <see cref="RegexOptions.NonBacktracking"/> cannot do that: it may take
-/// seconds and hundreds of megabytes to build its automaton.
+/// The regular expression by which a client filters one list. Any user may send one, so its time and memory are limited.
+/// <see cref="RegexOptions.NonBacktracking"/> is no solution: it may take seconds and hundreds of megabytes to build its
+/// automaton.
 /// </summary>
 internal sealed partial class NamePattern
 {
     private const int MaxCharacters = 512;
     private const int MaxRepetitions = 100;
 
-    /// <summary>No match begins after this time, and no match takes longer.</summary>
+    /// <summary>
+    /// The time limit for filtering one list. No further match starts after this time, and a single match has the same timeout.
+    /// </summary>
     private static readonly TimeSpan _time = TimeSpan.FromMilliseconds(250);
 
     private readonly Regex _regex;
@@ -57,7 +59,9 @@ internal sealed partial class NamePattern
         }
     }
 
-    /// <summary>The product of all counts, because loops may be nested.</summary>
+    /// <summary>
+    /// Returns the product of all repetition counts in a pattern, such as <c>{3}</c>. Counts multiply when loops are nested.
+    /// </summary>
     private static double RepetitionsIn(string text) => Count().Matches(text).Aggregate(
         1.0, (product, count) => product * Math.Max(1, double.Parse(count.Groups[1].ValueSpan, CultureInfo.InvariantCulture)));
 
@@ -68,8 +72,9 @@ internal sealed partial class NamePattern
         new(Problem.Of(Reason.BadValue, $"the pattern in the parameter name {why}", advice));
 
     /// <summary>
-    /// The engine looks at the clock only when it backtracks. A counted or lazy loop over an empty
-    /// match can fill the memory without that. Options and comments could hide such a loop.
+    /// Matches the syntax that a pattern must not use, such as most lazy loops. The regex engine checks its timeout only when it
+    /// backtracks. A counted or lazy loop over an empty match can fill the memory without any backtracking. Inline options and
+    /// comments are forbidden because they could hide such a loop.
     /// </summary>
     [GeneratedRegex(@"(?<!\.)[*+]\?|\}\?|\(\?(?!:|i\))")]
     private static partial Regex Forbidden();

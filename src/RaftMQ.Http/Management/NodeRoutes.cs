@@ -14,16 +14,19 @@ internal sealed class NodeRoutes(HttpService service)
 
     private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic"];
 
-    /// <summary>RabbitMQ's names for what all our queues can do.</summary>
+    /// <summary>The feature flags of RabbitMQ that are reported as enabled. Every queue of RaftMQ has these features.</summary>
     private static readonly string[] _features = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
 
-    /// <summary>Checks for faults that the readiness of the node covers, or that RaftMQ cannot have.</summary>
+    /// <summary>
+    /// RabbitMQ's health checks that only report whether this node is ready. They look for faults that readiness covers, or that
+    /// RaftMQ cannot have.
+    /// </summary>
     private static readonly string[] _checks =
     [
         "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
     ];
 
-    /// <summary>Features that RaftMQ lacks. Clients get an empty list.</summary>
+    /// <summary>The paths of RabbitMQ features that RaftMQ lacks. Clients get an empty list.</summary>
     private static readonly string[] _empty =
     [
         "global-parameters", "topic-permissions", "extensions", "federation-links", "shovels",
@@ -79,7 +82,10 @@ internal sealed class NodeRoutes(HttpService service)
                 StatusCodes.Status503ServiceUnavailable);
     }
 
-    /// <summary>Also fails while a virtual host gets no more of a shared limit. So this check is no readiness probe.</summary>
+    /// <summary>
+    /// The health check for alarms. It also fails while a virtual host has used up its share of a limit, so it must not be used
+    /// as a readiness probe.
+    /// </summary>
     private async Task CheckAlarmsAsync(HttpContext context)
     {
         IReadOnlyList<LimitAlarm> alarms = await context.Session().GetAlarmsAsync();
@@ -185,7 +191,10 @@ internal sealed class NodeRoutes(HttpService service)
         return [.. (await context.Session().GetClusterAsync()).Members.Select(member => NodeJson(member, own))];
     }
 
-    /// <summary>A node knows only its own memory and disk. Only the leader knows which members reply.</summary>
+    /// <summary>
+    /// Describes a member as a RabbitMQ node. Memory and disk are known only for this node, and only the leader knows which
+    /// members reply.
+    /// </summary>
     private JsonObject NodeJson(ClusterMember member, NodeReport own)
     {
         var json = new JsonObject

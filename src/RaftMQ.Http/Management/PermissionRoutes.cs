@@ -62,7 +62,7 @@ internal sealed class PermissionRoutes(HttpService service)
             fields.Required("read"));
         if (IsGuest(context, permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
         {
-            // The guest may do everything already.
+            // Nothing to store: the guest has all permissions already.
             ManagementResponse.Done(context);
             return;
         }

@@ -3,11 +3,11 @@ using System.Text.RegularExpressions;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// Shows the pattern of a policy of <c>/v1</c>, where <c>*</c> stands for any characters, to RabbitMQ's clients.
+/// Translates the pattern of a <c>/v1</c> policy, where <c>*</c> stands for any characters, for RabbitMQ's clients.
 /// </summary>
 internal static partial class PolicyPattern
 {
-    /// <summary>The shortest regular expression that means the same.</summary>
+    /// <summary>Returns the shortest regular expression that matches the same names as the pattern.</summary>
     public static string ToRegex(string pattern)
     {
         if (pattern == "*")

@@ -10,7 +10,9 @@ namespace RaftMQ.Http.Management;
 /// <summary><c>/api/policies</c>, or with <paramref name="isOperator"/> <c>/api/operator-policies</c>.</summary>
 internal sealed class PolicyRoutes(HttpService service, bool isOperator)
 {
-    /// <summary>A file of definitions has operator policies as parameters of this component.</summary>
+    /// <summary>
+    /// The value of the field <c>component</c> that marks a parameter in a definitions file as an operator policy.
+    /// </summary>
     public const string OperatorComponent = "operator_policy";
 
     private static readonly Dictionary<string, PolicyScope> _scopes = Enum.GetValues<PolicyScope>().ToDictionary(NameOf);
@@ -25,7 +27,9 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync).Requires(isOperator ? Requirement.Admin : Requirement.Operator);
     }
 
-    /// <summary>A policy as it was written. The pattern of a policy of <c>/v1</c> is translated.</summary>
+    /// <summary>
+    /// Returns a policy in RabbitMQ's JSON format. The pattern of a <c>/v1</c> policy is translated to a regular expression.
+    /// </summary>
     public static JsonObject Describe(Policy policy, string host) => new()
     {
         ["vhost"] = host,
@@ -36,7 +40,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         ["priority"] = policy.Priority,
     };
 
-    /// <summary>An operator policy in a file of definitions.</summary>
+    /// <summary>Returns an operator policy as an entry of the list <c>parameters</c> in a definitions file.</summary>
     public static JsonObject ParameterOf(Policy policy, string host)
     {
         JsonObject value = Describe(policy, host);
@@ -45,7 +49,9 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         return new() { ["vhost"] = host, ["component"] = OperatorComponent, ["name"] = $"{policy.Name}", ["value"] = value };
     }
 
-    /// <summary>Creates or replaces the policy that an object describes. The response names what has no effect.</summary>
+    /// <summary>
+    /// Creates or replaces the policy that a JSON object describes. The response warns about keys that have no effect.
+    /// </summary>
     /// <param name="host">The id of the virtual host.</param>
     /// <param name="fields">The policy's pattern, definition, priority and <c>apply-to</c>.</param>
     /// <param name="isImport">Whether the policy comes from a file, which may have the mirroring keys of RabbitMQ 3.</param>

@@ -10,7 +10,7 @@ internal static class QueueJson
     /// <summary>The name of the default exchange in paths.</summary>
     public const string DefaultExchange = "amq.default";
 
-    /// <summary>A queue with its counts.</summary>
+    /// <summary>Returns a queue with its message counts in RabbitMQ's JSON format.</summary>
     /// <param name="node">The name of this node.</param>
     /// <param name="policies">The queue's policy and operator policy.</param>
     public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies)
@@ -47,7 +47,7 @@ internal static class QueueJson
         };
     }
 
-    /// <summary>An exchange.</summary>
+    /// <summary>Returns an exchange in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(ExchangeInfo exchange, string host) => new()
     {
         ["name"] = exchange.Name.ToString(),
@@ -60,7 +60,7 @@ internal static class QueueJson
         ["policy"] = exchange.Policy?.ToString(),
     };
 
-    /// <summary>A binding.</summary>
+    /// <summary>Returns a binding in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(BindingInfo binding, string host) => new()
     {
         ["source"] = binding.Exchange.ToString(),

@@ -25,7 +25,7 @@ internal sealed class QueueRoutes(HttpService service)
         routes.MapDelete("/queues/{vhost}/{queue}/contents", PurgeAsync).Requires(Requirement.UsesVirtualHost);
     }
 
-    /// <summary>Creates the queue that an object describes, or confirms its settings.</summary>
+    /// <summary>Creates the queue that a JSON object describes, or confirms that it exists with the same settings.</summary>
     /// <returns>Whether the queue is new.</returns>
     public static async Task<bool> DeclareAsync(
         HttpContext context, VirtualHostInfo host, string queue, ManagementFields fields, bool isImport)

@@ -7,7 +7,9 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/users</c>. RabbitMQ has tags where we have a role.</summary>
+/// <summary>
+/// <c>/api/users</c>. RabbitMQ gives a user tags, and RaftMQ gives a user one role. This class maps between them.
+/// </summary>
 internal sealed class UserRoutes(HttpService service)
 {
     /// <summary>The tag of each role, indexed by the role's enum value.</summary>
@@ -85,10 +87,12 @@ internal sealed class UserRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    /// <summary>Other tags, such as policymaker, give no role.</summary>
+    /// <summary>Returns the role for a tag. Tags without a matching role, such as policymaker, give no role.</summary>
     private static UserRole RoleOf(string tag) => (UserRole)Math.Max(0, Array.IndexOf(_tags, tag));
 
-    /// <summary>Some clients need the field of the password hash. The real hash is never shown.</summary>
+    /// <summary>
+    /// Describes a user. The field <c>password_hash</c> is present because some clients need it, but it is always empty.
+    /// </summary>
     private static JsonObject Describe(User user)
     {
         JsonObject described = Describe(user.Name, user.Role, user.Tags);
@@ -98,8 +102,8 @@ internal sealed class UserRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Shows the tags as they were written. If <c>/v1</c> has set another role since, that role's tag is shown instead of the old
-    /// role's tags.
+    /// Describes a user with the tags that a client has stored. If the role was changed through <c>/v1</c> afterwards, the tag of
+    /// the new role replaces the tags of the old role.
     /// </summary>
     private static JsonObject Describe(string name, UserRole role, string? written)
     {

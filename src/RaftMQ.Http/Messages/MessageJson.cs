@@ -15,7 +15,10 @@ namespace RaftMQ.Http.Messages;
 /// </summary>
 internal sealed class MessageJson
 {
-    /// <summary>A larger head is encoded again when it is sent, so that only one large head is in memory at a time.</summary>
+    /// <summary>
+    /// The maximum size of an encoded head that is cached. A larger head is encoded again when it is sent, so that only one large
+    /// head is in memory at a time.
+    /// </summary>
     private const int MaxKeptHeadBytes = 512;
 
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -27,7 +30,7 @@ internal sealed class MessageJson
     private readonly bool _isText;
 
     /// <param name="body">The payload, or the part of the payload that is sent.</param>
-    /// <param name="writeFirst">Writes the first fields.</param>
+    /// <param name="writeFirst">Writes the fields that come first in the JSON object, such as the receipt.</param>
     public MessageJson(in ReceivedMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
     {
         (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));

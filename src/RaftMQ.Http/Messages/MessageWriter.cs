@@ -34,7 +34,8 @@ internal static class MessageWriter
     /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
     public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages)
     {
-        // The headers of a message are encoded in one piece. Escaped, they may need six times their stored size.
+        // Large message headers make this a large response. They are encoded in one piece, and may need six times their stored
+        // size after escaping.
         if (messages.Any(message => message.HeadBytes > PieceBytes))
         {
             await ApiRequest.Of(context).ReserveResponseAsync();
@@ -59,7 +60,9 @@ internal static class MessageWriter
         await body.FlushAsync(context.RequestAborted);
     }
 
-    /// <summary>Sends the payload of one message as it is. Without a message the status is 204.</summary>
+    /// <summary>
+    /// Sends the payload of one message as the response body, without JSON. If there is no message, the status is 204.
+    /// </summary>
     public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received)
     {
         HttpResponse response = context.Response;

@@ -10,9 +10,9 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Messages;
 
-/// <summary>Makes the messages for one queue or one exchange out of a request.</summary>
+/// <summary>Builds the messages to publish to one queue or one exchange from an HTTP request.</summary>
 /// <param name="name">The name of the queue or exchange.</param>
-/// <param name="example">A correct body.</param>
+/// <param name="example">An example of a valid body, for error messages.</param>
 internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Utf8Text name, bool isExchange, string example)
 {
     private static readonly string[] _notInQuery = ["body", "bodyBase64", "contentType", "headers"];
@@ -21,7 +21,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     public static bool IsRaw(HttpRequest request) =>
         (request.QueryString.HasValue && request.Query["raw"] == "true") || !MediaType.MayBeJson(request);
 
-    /// <summary>The fields of a message that the query of a raw request may have.</summary>
+    /// <summary>Returns the query parameters of a raw publish request. Each parameter sets a field of the message.</summary>
     public static ExtraParameters RawParameters<T>()
         where T : MessageRequest => new(
         new(() =>
@@ -43,7 +43,10 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         return Of(message, payload, message.Headers is { } headers ? HeaderTable.Read(headers, example) : null);
     }
 
-    /// <summary>Reads the other fields from the headers and the query. <see cref="QueryCheck"/> has checked the query.</summary>
+    /// <summary>
+    /// Builds a message from a raw payload. The other fields come from the request's headers and query, which
+    /// <see cref="QueryCheck"/> has checked.
+    /// </summary>
     /// <exception cref="ProblemException">A header is wrong, or the message is too large.</exception>
     public NewMessage FromRaw(byte[] payload)
     {
@@ -113,8 +116,9 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
     }
 
     /// <summary>
-    /// The encoded properties with the W3C trace context of the request; null to leave the properties alone. A request with an
-    /// idempotency key gets no context: its retry has another span, and would be refused as a different request.
+    /// Returns the encoded properties with the W3C trace context of the request added; null if no context is added. A request
+    /// with an idempotency key gets no context: a retry would carry another span id, and the cluster would refuse the retry as a
+    /// different request.
     /// </summary>
     private byte[]? WithTrace(MessageProperties properties)
     {

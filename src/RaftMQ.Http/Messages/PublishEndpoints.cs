@@ -20,9 +20,9 @@ internal static class PublishEndpoints
     }
 
     /// <summary>Publish a message, or a list.</summary>
-    /// <remarks>If some messages of a list are refused, the problem has the result of each message.</remarks>
-    /// <param name="confirm">With none the node responds at once, without a guarantee.</param>
-    /// <param name="raw">The body is the payload, even if it is JSON.</param>
+    /// <remarks>If some messages of a list are refused, the error response has the result of each message.</remarks>
+    /// <param name="confirm">With "none", the node responds at once, without a guarantee.</param>
+    /// <param name="raw">If true, the request body is the payload of one message, even if the body is JSON.</param>
     /// <response code="200">All messages are published.</response>
     /// <response code="202">With confirm=none: the node has the messages. They may still be lost.</response>
     internal static async Task PublishAsync(
@@ -34,9 +34,9 @@ internal static class PublishEndpoints
     }
 
     /// <summary>Publish a message, or a list, to the queues that match.</summary>
-    /// <remarks>If some messages of a list are refused, the problem has the result of each message.</remarks>
-    /// <param name="confirm">With none the node responds at once, without a guarantee.</param>
-    /// <param name="raw">The body is the payload, even if it is JSON.</param>
+    /// <remarks>If some messages of a list are refused, the error response has the result of each message.</remarks>
+    /// <param name="confirm">With "none", the node responds at once, without a guarantee.</param>
+    /// <param name="raw">If true, the request body is the payload of one message, even if the body is JSON.</param>
     /// <response code="200">All messages are published.</response>
     /// <response code="202">With confirm=none: the node has the messages. They may still be lost.</response>
     internal static async Task PublishToExchangeAsync(
@@ -114,7 +114,10 @@ internal static class PublishEndpoints
         }
     }
 
-    /// <summary>The problem of a whole list; null if all messages are published. An unknown outcome outweighs refusals.</summary>
+    /// <summary>
+    /// Returns the error for a whole list of messages; null if all messages are published. If the outcome of any message is
+    /// unknown, the error reports that instead of the refusals.
+    /// </summary>
     private static Problem? SummaryOf(PublishResult[] results)
     {
         Problem[] refused = [.. results.Select(result => result.Problem).OfType<Problem>()];

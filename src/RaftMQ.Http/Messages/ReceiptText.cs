@@ -5,8 +5,8 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>
-/// A receipt as text. It has the id of the queue, so that it never matches a new queue of the same name. It also has a checksum
-/// of the name, so that a receipt of another queue is noticed.
+/// Encodes a receipt as text. The text contains the id of the queue, so that it never matches a new queue of the same name. It
+/// also contains a checksum of the queue's name, to detect a receipt that belongs to another queue.
 /// </summary>
 internal static class ReceiptText
 {

@@ -10,7 +10,9 @@ namespace RaftMQ.Http.Messages;
 /// <summary>Receives messages, or peeks at them. <see cref="MessageWriter"/> streams them, so no record is serialized.</summary>
 internal static class ReceiveEndpoints
 {
-    /// <summary>The most bytes that one peek loads, even if it cuts the payloads. A single message may be larger.</summary>
+    /// <summary>
+    /// The maximum number of bytes that one peek request loads, counted before payloads are cut. A single message may be larger.
+    /// </summary>
     private const int MaxPeekBytes = 1024 * 1024;
 
     public static void Map(IEndpointRouteBuilder routes)
@@ -22,7 +24,7 @@ internal static class ReceiveEndpoints
             .Produces<PeekResponse>();
     }
 
-    /// <summary>Receive messages for a limited time.</summary>
+    /// <summary>Receive messages. Other consumers do not get them until the visibility timeout ends.</summary>
     /// <param name="raw">
     /// Receive one payload as it is, with the headers Content-Type, RaftMQ-Receipt, RaftMQ-Id, RaftMQ-Failures and
     /// RaftMQ-Header-NAME.
@@ -52,9 +54,9 @@ internal static class ReceiveEndpoints
     }
 
     /// <summary>Look at messages and leave them where they are.</summary>
-    /// <param name="state">Which messages.</param>
-    /// <param name="limit">The most messages.</param>
-    /// <param name="maxBodyBytes">Longer payloads are cut.</param>
+    /// <param name="state">The state of the messages to show.</param>
+    /// <param name="limit">The maximum number of messages in the response.</param>
+    /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
     internal static async Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
         [AllowedValues("ready", "held", "delayed", "parked")] string state = "ready", [Range(1, 100)] int limit = 10,
@@ -84,7 +86,7 @@ internal static class ReceiveEndpoints
         });
     }
 
-    /// <summary>Where to cut a payload without splitting a character.</summary>
+    /// <summary>Returns the length to which a payload is cut, so that no UTF-8 character is split.</summary>
     private static int CutAt(ReadOnlySpan<byte> payload, int maxBytes)
     {
         int end = maxBytes;

@@ -15,8 +15,10 @@ internal static class SettleEndpoints
         api.MapPost("/v1/transactions", CommitAsync).Requires(Requirement.UsesVirtualHost).Produces<PublishResponse>();
     }
 
-    /// <summary>Say what became of received messages.</summary>
-    /// <remarks>If some receipts are no longer valid, the others are settled, and the problem has the result of each.</remarks>
+    /// <summary>Settle received messages, for example accept or release them.</summary>
+    /// <remarks>
+    /// If some receipts are no longer valid, the others are settled, and the error response has the result of each receipt.
+    /// </remarks>
     /// <response code="200">All messages are settled.</response>
     internal static async Task SettleAsync(
         HttpContext context, BrokerSession session, string queue, JsonBody<SettleMessagesRequest> body)
@@ -39,7 +41,7 @@ internal static class SettleEndpoints
         }
     }
 
-    /// <summary>Settle messages and publish others, all or none.</summary>
+    /// <summary>Settle messages and publish other messages in one atomic transaction.</summary>
     internal static async Task CommitAsync(
         HttpContext context, BrokerSession session, JsonBody<TransactionRequest> body, IdempotencyKey key)
     {

@@ -16,7 +16,9 @@ namespace RaftMQ.Http.OpenApi;
 /// </summary>
 internal static class DocumentGenerator
 {
-    /// <summary>Stands for all errors, until <see cref="OperationTransformer"/> makes it the default response.</summary>
+    /// <summary>
+    /// A placeholder status for all errors. <see cref="OperationTransformer"/> turns it into the default response.
+    /// </summary>
     public const int ErrorStatus = StatusCodes.Status500InternalServerError;
 
     public static async Task<byte[]> GenerateAsync(IServiceProvider application, string version)
@@ -41,7 +43,7 @@ internal static class DocumentGenerator
         return json.ToArray();
     }
 
-    /// <summary>The route with its error response, and without the methods that follow from the others.</summary>
+    /// <summary>Returns a copy of a route for the document: with its error response, and without HEAD and OPTIONS.</summary>
     private static RouteEndpoint ForDocument(RouteEndpoint route)
     {
         ProducesResponseTypeMetadata error = route.Metadata.GetMetadata<TagsAttribute>() is { Tags: [CourseEndpoints.Tag] }
@@ -49,7 +51,8 @@ internal static class DocumentGenerator
             : new(ErrorStatus, typeof(ProblemResponse), [ProblemWriter.ProblemJson]);
         var methods = new HttpMethodMetadata(RouteConventions.MethodsOf(route).Except([HttpMethods.Head, HttpMethods.Options]));
 
-        // The request delegate generator also declares an array in the query as a possible body.
+        // Remove a false request body: ASP.NET's request delegate generator declares an array parameter of the query as a body,
+        // too.
         IEnumerable<object> metadata = route.Metadata.Where(each => each is not IAcceptsMetadata { RequestType.IsArray: true });
         return new RouteEndpoint(
             route.RequestDelegate!, route.RoutePattern, route.Order, new([.. metadata, error, methods]), route.DisplayName);

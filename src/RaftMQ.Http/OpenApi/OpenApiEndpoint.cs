@@ -15,7 +15,9 @@ internal static class OpenApiEndpoint
         await JsonResponse.SendJsonAsync(
             context, await context.RequestServices.GetRequiredService<Cache>().GetAsync(service.Version));
 
-    /// <summary>A singleton service. The route needs no login, so the expensive generation must not run more than once.</summary>
+    /// <summary>
+    /// Caches the generated document. The route needs no login, so the expensive generation must not run more than once.
+    /// </summary>
     internal sealed class Cache(IServiceProvider application)
     {
         private Task<byte[]>? _document;

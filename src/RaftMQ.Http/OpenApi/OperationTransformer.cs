@@ -9,10 +9,12 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.OpenApi;
 
-/// <summary>Adds to each operation what the pipeline does for its handler.</summary>
+/// <summary>
+/// Adds to each OpenAPI operation the parts that the middleware handles, and that the handler therefore does not declare.
+/// </summary>
 internal sealed class OperationTransformer : IOpenApiOperationTransformer
 {
-    /// <summary>The parameters that many paths have. The handlers' comments do not repeat them.</summary>
+    /// <summary>The descriptions of path parameters that many routes share. The handlers' comments do not repeat them.</summary>
     private static readonly Dictionary<string, string> _names = new()
     {
         ["queue"] = "The name of the queue, 1 to 255 bytes.",

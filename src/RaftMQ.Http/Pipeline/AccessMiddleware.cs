@@ -40,7 +40,10 @@ internal sealed class AccessMiddleware(HttpService service)
         await next(context);
     }
 
-    /// <summary><see cref="QueryCheck"/> later refuses a parameter that is there twice.</summary>
+    /// <summary>
+    /// Returns the virtual host that the query names, or null. A repeated parameter gives null, and <see cref="QueryCheck"/>
+    /// refuses the request later.
+    /// </summary>
     private static string? VirtualHostInQuery(HttpContext context) =>
         context.Request.QueryString.HasValue && context.Request.Query[RoutePaths.VirtualHost] is [var name]
         && context.GetEndpoint()!.Metadata.Contains(ExtraParameters.VirtualHost) ? name : null;

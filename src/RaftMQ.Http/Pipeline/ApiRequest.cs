@@ -8,26 +8,31 @@ using RaftMQ.Http.Management;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>The scoped service behind a handler's parameters <see cref="BrokerSession"/> and <see cref="HttpService"/>.</summary>
+/// <summary>
+/// The state of one HTTP request. This scoped service provides the handler parameters <see cref="BrokerSession"/> and
+/// <see cref="HttpService"/>.
+/// </summary>
 internal sealed class ApiRequest : IClientConnection
 {
     private HttpContext _context = null!;
 
     public HttpService Service { get; private set; } = null!;
 
-    /// <summary>Null before the login, and on a route that needs no login.</summary>
+    /// <summary>The session of the logged-in client; null before the login, and on a route that needs no login.</summary>
     public BrokerSession? Session { get; set; }
 
     public string Protocol => "http";
 
-    // A publish without a confirm outlives its request and its context, so these two values are copied.
+    // Id and Aborted are copied from the HttpContext, because a publish with confirm=none continues after its request has ended.
     public object Id { get; private set; } = "";
 
     public CancellationToken Aborted { get; private set; }
 
     public static ApiRequest Of(HttpContext context) => context.Features.GetRequiredFeature<ApiRequest>();
 
-    /// <summary>Fills the scope of a new request, and arranges for the headers that all responses share.</summary>
+    /// <summary>
+    /// Initializes the state of a new request, and registers the callback that adds the headers common to all responses.
+    /// </summary>
     public static void Begin(HttpContext context, HttpService service)
     {
         ApiRequest request = context.RequestServices.GetRequiredService<ApiRequest>();
@@ -39,7 +44,9 @@ internal sealed class ApiRequest : IClientConnection
 
     public Task ReserveResponseAsync() => Service.Lists.EnterAsync(_context);
 
-    /// <summary>Omits the query, where a client might put a secret.</summary>
+    /// <summary>
+    /// Returns the method and the path of the request. The query is omitted, because a client might put a secret there.
+    /// </summary>
     public (string Action, string Target) DescribeRequest() =>
         (_context.Request.Method, _context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?')[0]);
 
@@ -56,7 +63,7 @@ internal sealed class ApiRequest : IClientConnection
             headers[HeaderNames.Index] = index.ToString(CultureInfo.InvariantCulture);
         }
 
-        // TypedResults adds a charset, which JSON does not have (RFC 8259, section 11).
+        // Remove the charset that TypedResults adds. JSON has no such parameter (RFC 8259, section 11).
         if (headers.ContentType == "application/json; charset=utf-8" && headers.CacheControl.Count == 0)
         {
             (headers.ContentType, headers.CacheControl) = (MediaType.Json, "no-store");
@@ -66,7 +73,7 @@ internal sealed class ApiRequest : IClientConnection
     }
 }
 
-/// <summary>The logged-in client, for code that has no typed parameters.</summary>
+/// <summary>Gives access to the logged-in client, for handlers that take only an <c>HttpContext</c>.</summary>
 internal static class SessionOfRequest
 {
     public static BrokerSession Session(this HttpContext context) =>

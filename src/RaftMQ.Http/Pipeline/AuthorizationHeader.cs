@@ -16,7 +16,10 @@ internal static class AuthorizationHeader
 
     private static readonly SearchValues<char> Ipv4Characters = SearchValues.Create("0123456789.");
 
-    /// <summary>The credentials of the header. Without the header, the client certificate of the connection.</summary>
+    /// <summary>
+    /// Returns the credentials in the Authorization header. Without that header, returns the client certificate of the
+    /// connection.
+    /// </summary>
     /// <exception cref="ProblemException">The header has another form.</exception>
     public static Credentials Read(HttpContext context)
     {
@@ -41,7 +44,8 @@ internal static class AuthorizationHeader
     }
 
     /// <summary>
-    /// Whether an attacker could own the host name. Nobody can register an IP address, a name without a dot, or localhost.
+    /// Whether the Host header has a name that an attacker could own. Nobody can register an IP address, a name without a dot, or
+    /// localhost.
     /// </summary>
     private static bool IsForeign(HttpRequest request)
     {

@@ -9,10 +9,10 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>The first middleware. Turns exceptions into error responses, and frees what a request has reserved.</summary>
-/// <param name="logger">Gets internal errors.</param>
+/// <param name="logger">The logger for internal errors.</param>
 internal sealed partial class ErrorMiddleware(HttpService service, ILogger logger)
 {
-    /// <summary>The routes of the course API, for a path that does not exist.</summary>
+    /// <summary>The routes of the course API. The error for an unknown path lists them.</summary>
     private const string Known = "PUT /topic, GET /topic, PUT /message, GET /message/{topic}, GET /status";
 
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
@@ -40,12 +40,12 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         }
         catch (IOException wrong) when (wrong.InnerException is OverflowException)
         {
-            // Kestrel reports only this error of a chunked body with another type.
+            // Kestrel reports an oversized chunk with this exception type, unlike the other errors of a chunked body.
             Refuse(context, new Problem(Reason.BadRequest, "a chunk of the body is too large"));
         }
         catch (OperationCanceledException cancelled) when (cancelled.CancellationToken == context.RequestAborted)
         {
-            // The request has no result. Without this, Kestrel would send an empty response with the status 200.
+            // The request was cancelled and has no result. Abort, or Kestrel would send an empty response with the status 200.
             context.Abort();
         }
         catch (Exception end)
@@ -55,7 +55,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         }
         catch (OperationCanceledException closed) when (closed.InnerException is ConnectionAbortedException)
         {
-            // The node has closed the connection of a slow client. RequestAborted says so only later.
+            // The node has closed the connection of a slow client. RequestAborted is not cancelled yet at this point.
         }
         catch (Exception error)
         {
@@ -72,7 +72,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         await UnreadBody.DropAsync(context);
     }
 
-    /// <summary>The problem of a request whose path does not exist.</summary>
+    /// <summary>Returns the error for a request whose path does not exist.</summary>
     public static Problem NotFound(HttpContext context) => context.Request.Path.StartsWithSegments("/v1")
         ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
         : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}")

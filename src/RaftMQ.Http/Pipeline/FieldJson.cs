@@ -9,7 +9,7 @@ namespace RaftMQ.Http.Pipeline;
 /// <summary>Writes headers, which AMQP clients may nest, as JSON.</summary>
 internal static class FieldJson
 {
-    /// <summary>Values that are nested deeper become null.</summary>
+    /// <summary>The maximum nesting depth. Values that are nested deeper become null.</summary>
     private const int MaxLevels = 16;
 
     /// <summary>Writes a value, as <see cref="Field.ToObject"/> returns it.</summary>
@@ -31,8 +31,8 @@ internal static class FieldJson
     }
 
     /// <summary>
-    /// Of several fields with one name, the first wins. Names are compared as text, because different invalid bytes become the
-    /// same character.
+    /// Writes a table as a JSON object. If several fields have the same name, only the first is written. Names are compared after
+    /// decoding, because different invalid bytes decode to the same character.
     /// </summary>
     private static void WriteTable(Utf8JsonWriter writer, FieldTable table, int levels)
     {

@@ -9,7 +9,9 @@ namespace RaftMQ.Http.Pipeline;
 /// <summary>The JSON options of all requests and responses. Only source-generated types work; there is no reflection.</summary>
 internal static partial class HttpJson
 {
-    /// <summary>The options of ASP.NET's results, for code that serializes by itself.</summary>
+    /// <summary>
+    /// The options that ASP.NET uses for typed results. Code that calls the serializer directly uses them, too.
+    /// </summary>
     public static JsonSerializerOptions Options { get; } = Configure(new JsonSerializerOptions());
 
     public static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
@@ -32,7 +34,10 @@ internal static partial class HttpJson
     public static bool IsRequired(JsonPropertyInfo property) =>
         property.IsRequired || property.AssociatedParameter is { HasDefaultValue: false, IsMemberInitializer: false };
 
-    /// <summary>The options of a generated context do not apply when it is combined with other contexts.</summary>
+    /// <summary>
+    /// Omits optional properties whose value is null. A generated context has an option for this, but its options do not apply
+    /// when the context is combined with other contexts.
+    /// </summary>
     private static void OmitOptionalNulls(JsonTypeInfo type)
     {
         foreach (JsonPropertyInfo property in type.Properties.Where(property => !IsRequired(property)))
@@ -41,7 +46,7 @@ internal static partial class HttpJson
         }
     }
 
-    /// <summary>The generated request delegates ask for this type.</summary>
+    /// <summary>The JSON metadata for <c>object</c>, which ASP.NET's generated request delegates need.</summary>
     [JsonSerializable(typeof(object))]
     private sealed partial class FrameworkJson : JsonSerializerContext;
 }

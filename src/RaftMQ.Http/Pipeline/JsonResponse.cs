@@ -8,10 +8,14 @@ namespace RaftMQ.Http.Pipeline;
 /// <summary>Writes JSON with <c>Content-Length</c>, for the routes that do not return a typed result.</summary>
 internal static class JsonResponse
 {
-    /// <summary>A response may be larger than the buffers of a connection. So it is flushed in pieces of this size.</summary>
+    /// <summary>
+    /// The number of bytes that are written between two flushes. A whole response may be larger than the buffers of a connection.
+    /// </summary>
     private const int PieceBytes = 8 * 1024;
 
-    /// <summary>A multiple of three, so that Base64 has no padding between the pieces.</summary>
+    /// <summary>
+    /// The number of bytes that are encoded at a time. It is a multiple of three, so that no padding appears between pieces.
+    /// </summary>
     private const int Base64PieceBytes = 6 * 1024;
 
     /// <summary>Writes a response that fits into the buffers of the connection.</summary>
@@ -21,7 +25,9 @@ internal static class JsonResponse
         response.BodyWriter.Write(body);
     }
 
-    /// <summary>Writes a small record. Unlike a typed result, which is chunked, it needs only one write to the socket.</summary>
+    /// <summary>
+    /// Writes a small record with one write to the socket. A typed result would be chunked, and need more writes.
+    /// </summary>
     public static void WriteRecord<T>(HttpResponse response, int status, T value) =>
         Write(response, status, JsonSerializer.SerializeToUtf8Bytes(value, HttpJson.TypeOf<T>()));
 

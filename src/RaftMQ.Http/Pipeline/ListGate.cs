@@ -8,7 +8,10 @@ internal sealed class ListGate(HttpOptions options)
 {
     private readonly Turns _places = new(options.MaxLists, (options.MaxLists + 1) / 2);
 
-    /// <summary>Waits for a <see cref="ListPlace"/>, unless the request has one. Call this before the response begins.</summary>
+    /// <summary>
+    /// Waits until the request may hold a large response in memory (a <see cref="ListPlace"/>). Does nothing if the request has a
+    /// place already. Call this method before the response begins.
+    /// </summary>
     public async Task EnterAsync(HttpContext context)
     {
         if (context.Features.Get<ListPlace>() is null)

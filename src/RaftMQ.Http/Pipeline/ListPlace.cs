@@ -6,9 +6,9 @@ using RaftMQ.Broker;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// The right of a request to keep a large response in memory. The response is written through this class, which measures how long
-/// the request waits for its client. A client is disconnected if it reads slowly while another user needs the place, or if it
-/// reads nothing while its own user needs the place.
+/// A place is a permit for one request to keep a large response in memory. The response is written through this class, which
+/// measures how long the request waits for its client. A client is disconnected if it reads slowly while another user needs the
+/// place, or if it reads nothing while another request of the same user needs the place.
 /// </summary>
 internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
 {

@@ -14,14 +14,15 @@ internal static class OtherSites
         IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
 
     /// <summary>
-    /// Protects a GET that changes something. Without TLS, a browser does not say which site has sent a GET. The browser may also
-    /// add a password that it remembers, so a login proves nothing.
+    /// Refuses a request from a browser that does not name the sending site. Use it for a GET that changes something. Without
+    /// TLS, a browser does not say which site has sent a GET. The browser may also add a saved password, so a login proves
+    /// nothing.
     /// </summary>
     /// <exception cref="ProblemException">Another site may have sent the request.</exception>
     public static void RequireKnownSender(IHeaderDictionary headers)
     {
-        // A page can hide Referer and change Accept, but not the user agent. Every browser has
-        // "Gecko" in it. PowerShell and other programs have only "Mozilla".
+        // Detect a browser by its user agent, which a page cannot change, unlike Referer and Accept. Every browser has "Gecko" in
+        // its user agent. PowerShell and other programs have only "Mozilla".
         if (headers.UserAgent.ToString().Contains("Gecko", StringComparison.Ordinal) && !headers.ContainsKey("Sec-Fetch-Site"))
         {
             throw new ProblemException(new Problem(Reason.CrossSite, "without TLS, a browser does not name the site")
@@ -32,8 +33,8 @@ internal static class OtherSites
     }
 
     /// <summary>
-    /// Browsers send <c>Sec-Fetch-Site</c> only over TLS and to localhost. Elsewhere they send
-    /// <c>Origin</c>, with every method but GET and HEAD.
+    /// Whether a page of another site has sent the request. Browsers send <c>Sec-Fetch-Site</c> only over TLS and to localhost.
+    /// Elsewhere they send <c>Origin</c>, with every method except GET and HEAD.
     /// </summary>
     private static bool IsForeign(IHeaderDictionary headers) => headers["Sec-Fetch-Site"].ToString() switch
     {

@@ -16,7 +16,9 @@ internal static class ProblemWriter
     /// <summary>The assignment defines these errors, and allows only <c>{"success":false}</c> for them.</summary>
     private static readonly Reason[] _ofTheAssignment = [Reason.Empty, Reason.QueueExists, Reason.NoSuchQueue, Reason.NotLeader];
 
-    /// <summary>Writes the whole response. A handler throws <see cref="ProblemException"/> instead.</summary>
+    /// <summary>
+    /// Writes a complete error response. Handlers usually throw <see cref="ProblemException"/> instead of calling this.
+    /// </summary>
     public static void Write(HttpContext context, Problem problem)
     {
         SetReason(context.Response, problem);
@@ -24,7 +26,7 @@ internal static class ProblemWriter
         JsonResponse.Write(context.Response, problem.Reason.Status, body, mediaType);
     }
 
-    /// <summary>Writes the problem of a request whose parts have their own results.</summary>
+    /// <summary>Writes an error response that also lists a result for each part of the request, such as each message.</summary>
     public static void WriteWithParts(HttpContext context, Problem problem, Func<ProblemResponse, ProblemResponse> addResults)
     {
         SetReason(context.Response, problem);

@@ -5,8 +5,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Endpoint metadata: what a client needs before its request body is read. <see cref="BrokerSession"/> checks each operation
-/// again, with the names that the operation really has.
+/// Endpoint metadata: the role or permission that a client needs, checked before the request body is read.
+/// <see cref="BrokerSession"/> checks each operation again, with the names of the queues and exchanges that the operation uses.
 /// </summary>
 /// <param name="Role">The role that is enough; null if the route needs no login.</param>
 internal sealed record Requirement(UserRole? Role)
@@ -36,6 +36,6 @@ internal sealed record Requirement(UserRole? Role)
     /// <summary>Whether the client also needs the read permission for the queue in the path.</summary>
     public bool NeedsRead { get; private init; }
 
-    /// <summary>See <see cref="Credentials.NeedsNoLeader"/>.</summary>
+    /// <summary>Whether the login must work while the cluster has no leader (<see cref="Credentials.NeedsNoLeader"/>).</summary>
     public bool NeedsNoLeader { get; init; }
 }

@@ -1,11 +1,14 @@
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>What a feature can say about its routes.</summary>
+/// <summary>Extension methods with which a feature declares its routes and their rules.</summary>
 internal static class RouteConventions
 {
     private static readonly string[] _getAndHead = [HttpMethods.Get, HttpMethods.Head];
 
-    /// <summary>Begins the routes of a feature of <c>/v1</c>. A query may have only the parameters of its handler.</summary>
+    /// <summary>
+    /// Creates the route group for a feature of <c>/v1</c>. These routes refuse query parameters that their handler does not
+    /// have.
+    /// </summary>
     /// <param name="tag">The heading in the OpenAPI document.</param>
     public static RouteGroupBuilder MapFeature(this IEndpointRouteBuilder routes, string tag)
     {
@@ -18,7 +21,7 @@ internal static class RouteConventions
     public static RouteGroupBuilder InVirtualHost(this RouteGroupBuilder group) =>
         group.WithMetadata(ExtraParameters.VirtualHost);
 
-    /// <summary>Says who may use a route. A node with a route that does not say this does not start.</summary>
+    /// <summary>Declares who may use a route. Every route needs this call; otherwise the node does not start.</summary>
     public static T Requires<T>(this T route, Requirement requirement)
         where T : IEndpointConventionBuilder => route.WithMetadata(requirement);
 
@@ -30,7 +33,9 @@ internal static class RouteConventions
     public static IEndpointConventionBuilder MapRead(this IEndpointRouteBuilder routes, string path, RequestDelegate handler) =>
         routes.MapMethods(path, _getAndHead, handler);
 
-    /// <summary>Call this after all routes are mapped. Checks their requirements, and adds <c>OPTIONS</c> to each path.</summary>
+    /// <summary>
+    /// Checks that every route has a requirement, and adds <c>OPTIONS</c> to each path. Call this after all routes are mapped.
+    /// </summary>
     /// <exception cref="InvalidOperationException">A route has no <see cref="Requirement"/>.</exception>
     public static void Complete(this IEndpointRouteBuilder routes)
     {

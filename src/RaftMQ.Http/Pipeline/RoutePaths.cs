@@ -9,15 +9,18 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Names in paths. Kestrel decodes a path except for <c>%2F</c>, so the names "a/b" and "a%2Fb" would look the same. Therefore
-/// the router gets the encoded path, and the route values are decoded once afterwards.
+/// Decodes and checks the names in request paths. Kestrel decodes a path except for <c>%2F</c>, so the names "a/b" and "a%2Fb"
+/// would look the same. Therefore the router gets the encoded path, and the route values are decoded once afterwards.
 /// </summary>
 internal static class RoutePaths
 {
     /// <summary>The parameter that names a virtual host, in a path or in a query.</summary>
     public const string VirtualHost = "vhost";
 
-    /// <summary>Sets the path as the client sent it. A target may also be a whole URL or <c>*</c> (RFC 9112, 3.2).</summary>
+    /// <summary>
+    /// Replaces the decoded path of a request with the path as the client sent it. The request target may also be a whole URL or
+    /// <c>*</c> (RFC 9112, 3.2).
+    /// </summary>
     public static void UseEncodedPath(HttpContext context)
     {
         string target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
@@ -30,7 +33,7 @@ internal static class RoutePaths
             path = slash < 0 ? "/" : path[slash..];
         }
 
-        // The implicit conversion would decode the text.
+        // Use the constructor, because the implicit conversion from string would decode the path.
         context.Request.Path = new PathString(path.StartsWith('/') ? path : "/");
     }
 
@@ -47,7 +50,7 @@ internal static class RoutePaths
         }
     }
 
-    /// <summary>A decoded route value, for code that has no typed parameters.</summary>
+    /// <summary>Returns a decoded route value, for handlers that take only an <c>HttpContext</c>.</summary>
     public static string RouteText(this HttpContext context, string parameter) => (string)context.Request.RouteValues[parameter]!;
 
     /// <summary>Checks the name of something that <c>/v1</c> can create. It must not have a slash.</summary>

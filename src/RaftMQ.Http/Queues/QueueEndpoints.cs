@@ -36,11 +36,11 @@ internal static class QueueEndpoints
     }
 
     /// <summary>List queues.</summary>
-    /// <param name="search">A part of the name.</param>
-    /// <param name="limit">The most queues.</param>
-    /// <param name="after">Only queues after this name.</param>
-    /// <param name="sort">What to sort by.</param>
-    /// <param name="order">The direction.</param>
+    /// <param name="search">List only queues whose name contains this text.</param>
+    /// <param name="limit">The maximum number of queues in the response.</param>
+    /// <param name="after">List only queues whose name sorts after this name.</param>
+    /// <param name="sort">The field to sort by.</param>
+    /// <param name="order">The sort order: ascending or descending.</param>
     /// <param name="offset">How many queues to skip.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
@@ -64,7 +64,7 @@ internal static class QueueEndpoints
         return TypedResults.Ok(new QueueListResponse([.. page.Items.Select(ResponseOf)], page.Next, page.Total));
     }
 
-    /// <summary>Create a queue, or confirm its settings.</summary>
+    /// <summary>Create a queue, or confirm that it exists with the same settings.</summary>
     /// <response code="201">The queue was created.</response>
     /// <response code="200">The queue exists with the same settings.</response>
     internal static async Task<Results<Created<CreateQueueResponse>, Ok<CreateQueueResponse>>> CreateQueueAsync(
@@ -99,14 +99,14 @@ internal static class QueueEndpoints
     }
 
     /// <summary>Delete a queue with its messages.</summary>
-    /// <param name="ifEmpty">Only if the queue has no messages.</param>
-    /// <param name="ifUnused">Only if the queue has no consumers.</param>
+    /// <param name="ifEmpty">Delete the queue only if it has no messages.</param>
+    /// <param name="ifUnused">Delete the queue only if it has no consumers.</param>
     internal static async Task<Ok<MessageCountResponse>> DeleteQueueAsync(
         BrokerSession session, string queue, IdempotencyKey key, bool ifEmpty = false, bool ifUnused = false) =>
         Count(await session.DeleteQueueAsync(session.QueueNamed(queue), new DeleteQueueOptions(ifEmpty, ifUnused), key.Text));
 
     /// <summary>Remove the messages that nobody has received.</summary>
-    /// <param name="parked">Also the parked messages.</param>
+    /// <param name="parked">Also remove the parked messages.</param>
     internal static async Task<Ok<MessageCountResponse>> PurgeQueueAsync(
         BrokerSession session, string queue, IdempotencyKey key, bool parked = false) =>
         Count(await session.PurgeAsync(session.QueueNamed(queue), parked, key.Text));
@@ -118,7 +118,7 @@ internal static class QueueEndpoints
         Count(await session.RedriveAsync(session.QueueNamed(queue), toSource, key.Text));
 
     /// <summary>List the AMQP consumers of a queue on all nodes.</summary>
-    /// <param name="limit">The most consumers.</param>
+    /// <param name="limit">The maximum number of consumers in the response.</param>
     internal static async Task<Ok<ConsumerListResponse>> ListConsumersAsync(
         BrokerSession session, string queue, [Range(1, 1_000)] int limit = 100)
     {

@@ -32,7 +32,7 @@ internal static class SettingValues
                 + "clears those that it omits."),
     ];
 
-    /// <param name="values">They obey the <see cref="Rules"/>.</param>
+    /// <param name="values">The values, already validated against the <see cref="Rules"/>.</param>
     /// <exception cref="ProblemException">The dead-letter fields are not allowed.</exception>
     public static SettingChanges ToChanges(QueueSettingValues values)
     {
@@ -111,7 +111,8 @@ internal static class SettingValues
             throw Refused(Queue, $"{Queue} conflicts with {(exchange is null ? RoutingKey : Exchange)}", "send one of them");
         }
 
-        // A null key alone would remove the whole target, and expired messages would be deleted.
+        // Refuse a routing key without an exchange, even a null key. The three fields are one setting, so a null key alone would
+        // remove the whole dead-letter target, and expired messages would be deleted.
         bool isKeyAlone = !values.ContainsKey(Queue) && !values.ContainsKey(Exchange);
         if (isKeyAlone || (exchange is null && routingKey is not null))
         {
@@ -125,7 +126,9 @@ internal static class SettingValues
             : new DeadLetterTarget(Utf8Text.Of(exchange), routingKey is null ? null : Utf8Text.Of(routingKey));
     }
 
-    /// <summary>Slashes are allowed, because AMQP clients can create names with slashes.</summary>
+    /// <summary>
+    /// Reads the name of a queue or an exchange from a field. Slashes are allowed, because AMQP clients can create such names.
+    /// </summary>
     private static string? NameOf(QueueSettingValues values, string field)
     {
         string? text = TextOf(values, field);

@@ -9,12 +9,14 @@ internal static class NodeEndpoints
 {
     private const string BackupType = "application/octet-stream";
 
-    /// <summary>Some load balancers check the health with <c>OPTIONS</c>.</summary>
+    /// <summary>
+    /// The methods of the health routes. They include <c>OPTIONS</c>, which some load balancers use for health checks.
+    /// </summary>
     private static readonly string[] _healthMethods = [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options];
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        // Not MapFeature: a load balancer may add any query.
+        // Not MapFeature, which refuses unknown query parameters: a load balancer may add any query.
         RouteGroupBuilder api = routes.MapGroup("").WithTags("Node");
         api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true })
             .Produces<NodeReport>();
@@ -37,7 +39,7 @@ internal static class NodeEndpoints
         return session.WriteBackupAsync(response.Body);
     }
 
-    /// <summary>Check that the process works.</summary>
+    /// <summary>Check that the process is alive.</summary>
     internal static void IsAlive(HttpContext context)
     {
         NameMethods(context);
@@ -66,7 +68,9 @@ internal static class NodeEndpoints
         }
     }
 
-    /// <summary>Load balancers send <c>OPTIONS /</c> or <c>OPTIONS *</c> by default.</summary>
+    /// <summary>
+    /// Responds to <c>OPTIONS /</c> and <c>OPTIONS *</c>, which load balancers send by default. Other methods get 404.
+    /// </summary>
     private static Task RespondToRootAsync(HttpContext context)
     {
         if (!HttpMethods.IsOptions(context.Request.Method))

@@ -19,27 +19,31 @@ internal static class OverviewEndpoints
         api.MapGet("/v1/events", StreamOverviewAsync).Produces<string>(contentType: EventStreamType);
     }
 
-    /// <summary>Show what is wrong, the nodes, and the message counts.</summary>
+    /// <summary>Show the problems, the nodes, and the message counts of the cluster.</summary>
     /// <remarks>The overview is at most about a second old, and needs no leader.</remarks>
     internal static async Task<Ok<Overview>> GetOverviewAsync(BrokerSession session) =>
         TypedResults.Ok(await session.GetOverviewAsync());
 
-    /// <summary>Get the overview each second.</summary>
-    /// <remarks>The server-sent events are named overview, queue, and at last end.</remarks>
+    /// <summary>Stream the overview, once a second.</summary>
+    /// <remarks>The server-sent events are named "overview" and "queue". The last event is named "end".</remarks>
     /// <param name="queue">Send the counts of this queue, too.</param>
     /// <param name="vhost">The virtual host of the queue.</param>
     internal static Task StreamOverviewAsync(
         HttpContext context, BrokerSession session, string? queue = null, string vhost = "/") =>
         session.WatchAsync(queue, vhost, events => SendAsync(context, events));
 
-    /// <summary><c>TypedResults.ServerSentEvents</c> would change <c>Cache-Control</c>, and cannot send a retry alone.</summary>
+    /// <summary>
+    /// Writes the server-sent events. <c>TypedResults.ServerSentEvents</c> is not used: it would change <c>Cache-Control</c>, and
+    /// cannot send the field <c>retry</c> without an event.
+    /// </summary>
     private static async Task SendAsync(HttpContext context, IAsyncEnumerable<SseItem<object>> events)
     {
         HttpResponse response = context.Response;
         response.ContentType = EventStreamType;
         response.Headers.CacheControl = "no-store";
 
-        // A client must not reuse the connection to a node that stops, and nginx must not buffer the events.
+        // Close the connection after the stream, so that a client does not reuse it when the node stops. Tell nginx not to
+        // buffer.
         response.Headers.Connection = "close";
         response.Headers["X-Accel-Buffering"] = "no";
         await response.WriteAsync("retry: 1000\n\n", context.RequestAborted);

@@ -19,11 +19,13 @@ internal static class TokenEndpoints
         api.MapDelete("/v1/tokens/{id}", RevokeTokenAsync).Requires(Requirement.Admin);
     }
 
-    /// <summary>Get a token for the password of this request. The token ends after 12 hours, or with the password.</summary>
+    /// <summary>
+    /// Exchange the password of this request for a token. The token is valid for 12 hours, or until the password changes.
+    /// </summary>
     internal static async Task<Ok<LoginResponse>> LogInAsync(BrokerSession session) =>
         TypedResults.Ok(new LoginResponse(await session.CreateLoginTokenAsync()));
 
-    /// <summary>Revoke the token of this request, if it is from POST /v1/login.</summary>
+    /// <summary>Revoke the token that this request uses, if POST /v1/login has created the token.</summary>
     internal static async Task<Ok<EmptyResponse>> LogOutAsync(BrokerSession session)
     {
         await session.RevokeLoginTokenAsync();

@@ -19,7 +19,7 @@ internal static class LimitEndpoints
         users.MapPatch("/v1/users/{user}/limits", ChangeUserLimitsAsync).Requires(Requirement.Admin);
     }
 
-    /// <summary>Show the limits of a virtual host, and what it uses.</summary>
+    /// <summary>Show the limits of a virtual host, and its current usage.</summary>
     internal static async Task<Ok<VirtualHostLimitsResponse>> GetVirtualHostLimitsAsync(BrokerSession session, string vhost)
     {
         LimitUsage[] limits = await session.GetLimitUsageAsync(await session.GetVirtualHostAsync(vhost));
@@ -35,7 +35,7 @@ internal static class LimitEndpoints
         return await GetVirtualHostLimitsAsync(session, vhost);
     }
 
-    /// <summary>Show the limits of a user, and what the user uses.</summary>
+    /// <summary>Show the limits of a user, and the user's current usage.</summary>
     internal static async Task<Ok<UserLimitsResponse>> GetUserLimitsAsync(BrokerSession session, string user)
     {
         LimitUsage[] limits = await session.GetLimitUsageAsync(RoutePaths.UserName(user));

@@ -35,7 +35,7 @@ internal static class VirtualHostEndpoints
     }
 
     /// <summary>Delete a virtual host with all its contents, and close its connections.</summary>
-    /// <param name="ifEmpty">Only if the virtual host has no queues.</param>
+    /// <param name="ifEmpty">Delete the virtual host only if it has no queues.</param>
     internal static async Task<Ok<DeleteVirtualHostResponse>> DeleteVirtualHostAsync(
         BrokerSession session, string vhost, IdempotencyKey key, bool ifEmpty = false) =>
         TypedResults.Ok(new DeleteVirtualHostResponse(await session.DeleteVirtualHostAsync(Valid(vhost), ifEmpty, key.Text)));

@@ -11,7 +11,7 @@ internal sealed class ConsoleSite
     private const string ResourcePrefix = "console/";
     private const string PageName = "index.html";
 
-    /// <summary>A module that is made from the table of settings.</summary>
+    /// <summary>The path of a JavaScript module that is generated from the table of queue settings.</summary>
     private const string SchemaName = "actions/setting-schema.js";
 
     private readonly Dictionary<string, SiteFile> _files = [];
@@ -39,7 +39,7 @@ internal sealed class ConsoleSite
         (Page, Policy) = Complete(Encoding.UTF8.GetString(template!.Content));
     }
 
-    /// <summary>The path of the files. It contains a hash of all files, so browsers may cache them forever.</summary>
+    /// <summary>The URL prefix of the files. It contains a hash of all files, so browsers may cache the files forever.</summary>
     public string Folder { get; }
 
     /// <summary>The only HTML page.</summary>
@@ -54,11 +54,11 @@ internal sealed class ConsoleSite
 
     private (SiteFile Page, string Policy) Complete(string template)
     {
-        // The hooks of Preact import Preact by name. An import map must be inline.
+        // Preact's hooks module imports "preact" by name, which needs an import map. Browsers accept only inline import maps.
         string imports = $$$"""{"imports": {"preact": "{{{Folder}}}vendor/preact/preact.module.js"}}""";
         string importsHash = Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(imports)));
 
-        // Otherwise the browser finds the modules one level of imports at a time.
+        // Preload all modules. Otherwise the browser would need one round trip for each level of imports.
         IEnumerable<string> preloads = _files.Keys
             .Where(name => name.EndsWith(".js", StringComparison.Ordinal) && !template.Contains(name, StringComparison.Ordinal))
             .Select(name => $"\n<link rel=\"modulepreload\" href=\"{Folder}{name}\">");

@@ -6,7 +6,9 @@ namespace RaftMQ.Http.WebConsole;
 /// <summary>Describes the rows of <see cref="SettingTable"/> as JSON Schema, for the forms of the console.</summary>
 internal static class SettingSchema
 {
-    /// <summary>The schema of each setting by its name, without the dead-letter target, which has three fields.</summary>
+    /// <summary>
+    /// Returns the schema of each setting by name. The dead-letter target is left out, because it has three fields.
+    /// </summary>
     public static IEnumerable<KeyValuePair<string, JsonNode?>> Properties() => SettingTable.Rows
         .Where(row => row.Setting != QueueSetting.DeadLetters)
         .Select(row => KeyValuePair.Create<string, JsonNode?>(row.Name, Of(row, row.Get(QueueSettings.Default))));

@@ -10,7 +10,9 @@ internal sealed class SiteFile(string name, byte[] content)
 
     public byte[] Content => content;
 
-    /// <summary>The content in gzip. Browsers accept Brotli only over TLS and on localhost.</summary>
+    /// <summary>
+    /// The content, compressed with gzip. Brotli is not used, because browsers accept it only over TLS and on localhost.
+    /// </summary>
     public byte[] Compressed => _compressed.Value;
 
     public string MediaType { get; } = Path.GetExtension(name) switch

@@ -106,7 +106,7 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
         return new ClassroomAddress(host, ReadPort(element, place, "port")!.Value, ReadPort(element, place, "internal_port"));
     }
 
-    // With or without http://, with or without a slash at the end: solutions of the assignment use all four forms.
+    // Reads a host, with or without http:// and with or without a final slash. Solutions of the assignment use all four forms.
     private static string ReadHost(string text, string place)
     {
         string host = text.StartsWith("http://", StringComparison.OrdinalIgnoreCase) ? text["http://".Length..] : text;

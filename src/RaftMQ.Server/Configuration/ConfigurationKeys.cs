@@ -26,7 +26,7 @@ internal static class ConfigurationKeys
         }
     }
 
-    /// <summary>The candidate with the smallest number of typing errors compared with <paramref name="name"/>.</summary>
+    /// <summary>Returns the candidate with the smallest edit distance to <paramref name="name"/>, ignoring case.</summary>
     public static string Nearest(string name, IEnumerable<string> candidates) =>
         candidates.MinBy(candidate => Distance(name.ToUpperInvariant(), candidate.ToUpperInvariant()))!;
 

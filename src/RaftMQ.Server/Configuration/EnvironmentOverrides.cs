@@ -14,8 +14,8 @@ internal static class EnvironmentOverrides
     /// <summary>Applies the variables.</summary>
     /// <param name="configuration">The configuration of the file.</param>
     /// <param name="warnings">
-    /// Unknown variables with the same prefix. These variables are not errors, because container platforms create them for a
-    /// service called raftmq.
+    /// Gets a warning for each unknown variable with the prefix. Such variables are not errors, because container platforms
+    /// create them for a service called raftmq.
     /// </param>
     /// <exception cref="ConfigurationException">A value is invalid. The message starts with the name of the variable.</exception>
     public static ServeConfiguration Apply(

@@ -11,7 +11,7 @@ internal enum Protocol
 /// A key of the configuration that opens a port for clients. The settings, their rules and the lookup of addresses all iterate
 /// over <see cref="Optional"/>.
 /// </summary>
-/// <param name="ExamplePort">The port in the advice for an invalid address.</param>
+/// <param name="ExamplePort">The port that the error message for an invalid address shows as an example.</param>
 /// <param name="IsPlain">Whether the port uses clear text although the node has certificates.</param>
 internal sealed record ListenerKind(string Key, Protocol Protocol, int ExamplePort, bool IsPlain = false)
 {

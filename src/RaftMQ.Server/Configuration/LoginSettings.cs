@@ -31,7 +31,10 @@ internal static class LoginSettings
         _ => throw new FormatException($"\"{text}\" is not loopback, off or anywhere"),
     };
 
-    /// <summary>An attacker who can change the provider's keys in transit can log in.</summary>
+    /// <summary>
+    /// Checks the address of the issuer. It must use HTTPS unless it is a loopback address, because an attacker who can change
+    /// the provider's keys in transit can log in.
+    /// </summary>
     private static string IssuerOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && (url.Scheme == "https" || (url.Scheme == "http" && url.IsLoopback))
             ? text

@@ -8,19 +8,22 @@ using RaftMQ.Replica.Capacity;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// The defaults of all memory limits. Together they fit into the memory of the machine or the container. With 2 GiB or more, the
-/// limits have their full values (<c>docs/reference/limits.md</c>, "Memory").
+/// The defaults of all memory limits. Each default is a share of the available memory, so that together they fit into the memory
+/// of the machine or the container. With 2 GiB or more, the limits have their full values (<c>docs/reference/limits.md</c>,
+/// "Memory").
 /// </summary>
 internal static class MemoryShares
 {
-    /// <summary>The smallest share. A single larger message always fits.</summary>
+    /// <summary>The minimum size of a share in bytes. A single message is accepted even if it is larger than its share.</summary>
     public const long MinShareBytes = 8 * Megabyte;
 
     private const long Megabyte = 1024 * 1024;
 
     private const int HighestMaxConnections = 4_096;
 
-    /// <summary>The memory of a connection: the header of a request, or waiting data in both directions.</summary>
+    /// <summary>
+    /// The minimum memory of a connection in bytes. It holds the header of a request, or buffered data in both directions.
+    /// </summary>
     private const int MinConnectionBytes = 20 * 1024;
 
     /// <summary>
@@ -33,12 +36,12 @@ internal static class MemoryShares
     public static Heap Heap { get; } = new(AvailableBytes);
 
     /// <summary>
-    /// The share for requests of this node's clients. Requests that other nodes forward get the same amount, and so do
-    /// uncommitted entries.
+    /// The memory for pending requests of this node's clients, in bytes. Requests that other nodes forward have a separate limit
+    /// of the same size. Uncommitted entries have a third limit of this size.
     /// </summary>
     public static long RequestBytes { get; } = RequestBytesOf(AvailableBytes);
 
-    /// <summary>The waiting data of a connection, in each direction.</summary>
+    /// <summary>The size of a connection's buffer in bytes, for each direction.</summary>
     public static int BufferBytes { get; } = BufferBytesOf(AvailableBytes);
 
     /// <summary>The limits for clients.</summary>
@@ -49,10 +52,10 @@ internal static class MemoryShares
         MaxLists = (int)Math.Clamp(AvailableBytes / (64 * Megabyte), 2, 16),
     };
 
-    /// <summary>The largest message of a new cluster.</summary>
+    /// <summary>The default for the maximum size of a message in a new cluster, in bytes.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
 
-    /// <summary>The settings of a node with these shares. The caller sets its id and the members.</summary>
+    /// <summary>The node options with these defaults. The caller must set the node's id and the members.</summary>
     public static NodeOptions Node { get; } = new()
     {
         Node = default,
@@ -68,47 +71,53 @@ internal static class MemoryShares
         },
     };
 
-    /// <summary>What AMQP connections keep in memory, in both directions.</summary>
+    /// <summary>The memory for the incoming and outgoing data of all AMQP connections, in bytes.</summary>
     public static long AmqpBytes { get; } = AmqpBytesOf(AvailableBytes);
 
-    /// <summary>As many AMQP channels as fill a sixteenth of the memory with 4 KiB each, from 4,096 to 65,536.</summary>
+    /// <summary>
+    /// The maximum number of AMQP channels: as many as fit into 1/16 of the memory at 4 KiB each, from 4,096 to 65,536.
+    /// </summary>
     public static int Channels { get; } = (int)Math.Clamp(AvailableBytes / 16 / (4 * 1024), 4_096, 65_536);
 
-    /// <summary>Messages that wait to be sent to other nodes.</summary>
+    /// <summary>The memory for peer messages that wait to be sent to other nodes, in bytes.</summary>
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
     /// <summary>
-    /// As many connections as fill an eighth of the memory with <see cref="MinConnectionBytes"/> each, but at most 4,096.
+    /// Returns the maximum number of connections: as many as fit into 1/8 of the memory at <see cref="MinConnectionBytes"/> each,
+    /// from 64 to 4,096.
     /// </summary>
     public static int ConnectionsOf(long available) =>
         (int)Math.Clamp(available / 8 / MinConnectionBytes, 64, HighestMaxConnections);
 
-    /// <summary>The buffers of 4,096 connections, in both directions, fill an eighth of the memory.</summary>
+    /// <summary>
+    /// Returns the buffer size at which 4,096 connections, with a buffer in each direction, fill 1/8 of the memory.
+    /// </summary>
     public static int BufferBytesOf(long available) =>
         (int)Math.Clamp(available / 8 / HighestMaxConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
-    /// <summary>A thirty-second of the memory, with an upper bound.</summary>
+    /// <summary>Returns the memory for pending requests: 1/32 of the available memory, from 8 to 64 MiB.</summary>
     public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);
 
     /// <summary>
-    /// A leader may need ten times the size of a message, for its client, the log and the other nodes. Each protocol may have
-    /// several messages in flight. So the share is a 64th of the memory, but at most the maximum size of a message.
+    /// Returns the maximum size of a message: 1/64 of the available memory, from 1 MiB up to the largest size that RaftMQ
+    /// supports. The share is small because a leader may need ten times the size of a message, for its client, the log and the
+    /// other nodes. Also, each protocol may have several messages in flight.
     /// </summary>
     public static int MessageBytesOf(long available) =>
         (int)Math.Clamp(available / 64, Megabyte, MessageContent.MaxBodyBytes);
 
-    /// <summary>A sixteenth of the memory, with an upper bound.</summary>
+    /// <summary>Returns the memory for large HTTP bodies: 1/16 of the available memory, from 8 to 128 MiB.</summary>
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
 
     /// <summary>
-    /// An eighth of the memory, so that eight of the largest messages fit. AMQP cannot refuse a single message that does not fit:
-    /// the connection is closed.
+    /// Returns the memory for AMQP connections: 1/8 of the available memory, from 8 to 512 MiB. Eight of the largest messages
+    /// fit. The share is large because AMQP cannot refuse a single message that does not fit: the node must close the connection.
     /// </summary>
     public static long AmqpBytesOf(long available) => Math.Clamp(available / 8, MinShareBytes, 512 * Megabyte);
 
     /// <summary>
-    /// A sixteenth of the memory. If this share is used up, requests to receive messages are refused. So the share has no upper
-    /// bound.
+    /// Returns the memory for large messages being sent to clients: 1/16 of the available memory, at least 8 MiB. This share has
+    /// no upper bound, because receive requests are refused when it is used up.
     /// </summary>
     public static long ReceivedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
 }

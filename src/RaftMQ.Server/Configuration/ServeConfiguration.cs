@@ -21,12 +21,12 @@ internal sealed record ServeConfiguration
     public long NodeId { get; init; }
 
     /// <summary>
-    /// The address of a running cluster that this node joins while it has no data; null if <see cref="Members"/> create a new
-    /// cluster.
+    /// The address of a running cluster that this node joins if it has no data. Null if the nodes in <see cref="Members"/> create
+    /// a new cluster.
     /// </summary>
     public Uri? Join { get; init; }
 
-    /// <summary>All members, with this node. To join a cluster, this node alone is enough.</summary>
+    /// <summary>All members, including this node. A node that joins a cluster needs to list only itself.</summary>
     public IReadOnlyList<MemberAddresses> Members { get; init; } = [];
 
     /// <summary>The data folder. No other node may use the same folder.</summary>
@@ -50,7 +50,7 @@ internal sealed record ServeConfiguration
     /// <summary>The folder with another certificate for the client ports, or null.</summary>
     public string? TlsPublicFolder { get; init; }
 
-    /// <summary>The most connections of clients from one remote address.</summary>
+    /// <summary>The maximum number of client connections from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = DefaultConnectionsPerAddress;
 
     /// <summary>Whether the node may listen without encryption on an address that other machines can reach.</summary>
@@ -64,7 +64,9 @@ internal sealed record ServeConfiguration
 
     public OpenIdSettings OpenId { get; init; } = new();
 
-    /// <summary>The keys that the node takes as they are. <see cref="ToNodeOptions"/> adds the others.</summary>
+    /// <summary>
+    /// The node options that come directly from keys of the configuration. <see cref="ToNodeOptions"/> adds the others.
+    /// </summary>
     public NodeOptions Node { get; init; } = MemoryShares.Node;
 
     /// <summary>How much memory and disk this node may use.</summary>
@@ -81,7 +83,7 @@ internal sealed record ServeConfiguration
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
 
-    /// <summary>Returns this configuration with the address of a listener.</summary>
+    /// <summary>Returns a copy of this configuration in which a listener has the given address.</summary>
     public ServeConfiguration With(ListenerKind kind, HostPort address) =>
         this with { Listeners = Listeners.SetItem(kind, address) };
 
@@ -105,7 +107,9 @@ internal sealed record ServeConfiguration
 /// <param name="Peer">The address for the other nodes.</param>
 internal sealed record MemberAddresses(long Id, HostPort Client, HostPort Peer);
 
-/// <summary>The budgets whose default, 0, depends on the machine.</summary>
+/// <summary>
+/// The memory budget and the disk budget of a node. The default, 0, means that the budget depends on the machine.
+/// </summary>
 internal sealed record Budgets
 {
     /// <summary>How large the state may grow, in bytes; 0 for a share of <see cref="MemoryShares.Heap"/>.</summary>
@@ -130,7 +134,10 @@ internal sealed record Timeouts
 
     public int ElectionMs { get; init; } = Raft.ElectionTimeoutTicks * Raft.TickMilliseconds;
 
-    /// <summary>The default leaves space to adapt. If the shortest timeout is longer, the timeout is fixed.</summary>
+    /// <summary>
+    /// The upper bound of the adaptive election timeout. The default leaves room to adapt. If <see cref="ElectionMs"/> is above
+    /// that default, both values are equal and the timeout is fixed.
+    /// </summary>
     public int MaxElectionMs
     {
         get => field > 0 ? field : Math.Max(Raft.MaxElectionTimeoutTicks * Raft.TickMilliseconds, ElectionMs);
@@ -143,7 +150,11 @@ internal sealed record Timeouts
 
     public int RequestMs { get; init; } = Replica.RequestTimeoutMilliseconds;
 
-    /// <summary>Half of this time is for confirmations, and the other half for an election.</summary>
+    /// <summary>
+    /// The lowest allowed value of <see cref="CutOffMs"/>, the time after which a node that no leader confirms closes its AMQP
+    /// connections. A normal election must not close connections, so half of this time is for the leader's confirmations, and the
+    /// other half for an election.
+    /// </summary>
     public int ShortestCutOffMs => 4 * ElectionMs;
 
     public int CutOffMs
@@ -152,7 +163,10 @@ internal sealed record Timeouts
         init;
     }
 
-    /// <summary>The default leaves a client three seconds to notice its closed connection.</summary>
+    /// <summary>
+    /// How long a node may be silent before the leader gives the messages of its consumers to other consumers. The default is
+    /// three seconds more than <see cref="CutOffMs"/>, so that a client can first notice its closed connection.
+    /// </summary>
     public int LostNodeMs
     {
         get => field > 0 ? field : CutOffMs + Replica.LostNodeMilliseconds - Replica.CutOffMilliseconds;

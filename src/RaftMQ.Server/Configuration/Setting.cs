@@ -40,7 +40,7 @@ internal abstract record Setting(string Key)
     }
 }
 
-/// <summary>A whole number.</summary>
+/// <summary>A setting whose value is a whole number.</summary>
 /// <param name="Get">Reads the value or its default.</param>
 /// <param name="Put">Stores the value.</param>
 internal sealed record NumberSetting(
@@ -70,7 +70,7 @@ internal sealed record NumberSetting(
         number >= Min && number <= Max ? number : throw new FormatException($"{number} is not {Bounds}");
 }
 
-/// <summary>A text.</summary>
+/// <summary>A setting whose value is a string.</summary>
 /// <param name="Put">Parses and stores the text, or throws <see cref="FormatException"/>.</param>
 internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, ServeConfiguration> Put) : Setting(Key)
 {
@@ -82,7 +82,7 @@ internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, 
     public override ServeConfiguration Set(ServeConfiguration configuration, string text) => Put(configuration, text);
 }
 
-/// <summary>True or false.</summary>
+/// <summary>A setting whose value is true or false.</summary>
 /// <param name="Put">Stores the value.</param>
 internal sealed record SwitchSetting(string Key, Func<ServeConfiguration, bool, ServeConfiguration> Put) : Setting(Key)
 {

@@ -19,7 +19,7 @@ internal sealed class AmqpListener : IAsyncDisposable
     private AmqpListener(WebApplication? app, AmqpHandler? handler) => (_app, _handler) = (app, handler);
 
     /// <summary>Starts to listen on the AMQP ports of a plan, if the plan has any.</summary>
-    /// <param name="logs">Stays open when the listener stops.</param>
+    /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<AmqpListener> StartAsync(
         NodePlan plan, AmqpHandler handler, PortSecurity security, ILoggerFactory logs)

@@ -10,7 +10,7 @@ namespace RaftMQ.Server.Hosting;
 /// no file descriptor of this process. Kestrel applies its own limit after the accept, so a burst of connections could use up all
 /// descriptors.
 /// </summary>
-/// <param name="maxOpen">The most connections open at a time, at all addresses together.</param>
+/// <param name="maxOpen">The maximum number of open connections, for all addresses together.</param>
 internal sealed class BoundedTransport(IConnectionListenerFactory transport, int maxOpen) : IConnectionListenerFactory
 {
     private readonly SemaphoreSlim _free = new(maxOpen);

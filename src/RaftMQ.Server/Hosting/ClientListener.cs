@@ -25,7 +25,7 @@ internal sealed class ClientListener : IAsyncDisposable
     /// <summary>Starts to listen.</summary>
     /// <param name="connections">Limits the connections.</param>
     /// <param name="use">Sets up the request pipeline.</param>
-    /// <param name="logs">Stays open when the listener stops.</param>
+    /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <param name="sniffer">Sees each connection before HTTP does; null for none.</param>
     /// <param name="security">TLS and the limit for each remote address; null for neither.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
@@ -46,7 +46,7 @@ internal sealed class ClientListener : IAsyncDisposable
                 listen.Protocols = HttpProtocols.Http1;
                 if (sniffer is not null)
                 {
-                    // Before clients are counted, so that clients never block another node on the same port.
+                    // The sniffer runs before the connection limits, so that clients never block another node on the same port.
                     listen.Use(sniffer);
                 }
 
@@ -94,7 +94,8 @@ internal sealed class ClientListener : IAsyncDisposable
         limits.MaxRequestHeadersTotalSize = options.MaxHeaderBytes;
         limits.MaxRequestHeaderCount = HttpLimits.MaxHeaderCount;
 
-        // RequestReader limits bodies. Kestrel would close the connection before the client has read the refusal.
+        // Disable Kestrel's body limit, because RequestReader limits bodies. Kestrel would close the connection before the client
+        // has read the refusal.
         limits.MaxRequestBodySize = null;
         limits.KeepAliveTimeout = TimeSpan.FromMilliseconds(options.KeepAliveMs);
         limits.RequestHeadersTimeout = TimeSpan.FromMilliseconds(options.HeadersTimeoutMs);

@@ -5,11 +5,13 @@ using System.Runtime.CompilerServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The input of a connection. The end of the input is reported only after the reader has seen all bytes: Kestrel refuses a body
-/// whose last bytes arrive together with the end of the input.
+/// Wraps the input of a connection, and reports the end of the input only after Kestrel has seen all bytes. Otherwise Kestrel
+/// refuses a body whose last bytes arrive together with the end of the input.
 /// </summary>
 /// <param name="input">The input of the transport.</param>
-/// <param name="output">Is notified when the reader has processed its bytes.</param>
+/// <param name="output">
+/// The output of the same connection. It is notified when Kestrel has processed the bytes that it has read.
+/// </param>
 internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) : PipeReader
 {
     private ReadOnlySequence<byte> _lastBytes;
@@ -50,8 +52,8 @@ internal sealed class DelayedEndReader(PipeReader input, ProbingWriter output) :
     private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> reading) => WithoutEarlyEnd(await reading);
 
     /// <summary>
-    /// If the input ends within a body, Kestrel does not finish its read, reads again, and would log a failure. The incomplete
-    /// body is dropped.
+    /// Completes a read that Kestrel has abandoned, and drops the incomplete body. If the input ends within a body, Kestrel reads
+    /// again without calling <c>AdvanceTo</c> first, and would log a failure.
     /// </summary>
     private void FinishAbandonedRead()
     {

@@ -11,7 +11,7 @@ internal static partial class FolderWait
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Ends when the folder is free, or the node is asked to stop.</summary>
+    /// <summary>Waits until the folder is free, or until the node is asked to stop.</summary>
     /// <param name="files">The data folder. This method does not keep the folder locked.</param>
     /// <param name="logger">Gets one line about the wait.</param>
     /// <param name="stop">Ends the wait.</param>
@@ -39,7 +39,7 @@ internal static partial class FolderWait
         }
         catch (Exception failure) when (failure is UnauthorizedAccessException or IOException or TooManyOpenFilesException)
         {
-            // The start of the node finds the same error and explains it.
+            // Stop waiting. The node gets the same error when it starts, and explains the error then.
             return true;
         }
     }

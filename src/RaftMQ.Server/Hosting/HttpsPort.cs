@@ -34,7 +34,10 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
             connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
     }
 
-    /// <summary>An HTTP method begins with a letter, and a TLS record does not.</summary>
+    /// <summary>
+    /// Middleware that tells a client without TLS to use https://. The first byte identifies such a client: an HTTP method begins
+    /// with a letter, and a TLS record does not.
+    /// </summary>
     private static ConnectionDelegate RespondToClearText(ConnectionDelegate next) => async connection =>
     {
         try

@@ -11,9 +11,9 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Starts a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and its
-/// members, and waits until a member responds. A node with data has both in its log. That node still asks, in case its log is
-/// damaged, and continues without a response after a short timeout. A folder of another cluster is refused.
+/// Starts a node that joins a running cluster, or has joined before. A node without data asks for the cluster's id and members,
+/// and waits until a member responds. A node with data has the id and the members in its log. Such a node still asks, in case its
+/// log is damaged, and continues without a response after a short timeout. A folder of another cluster is refused.
 /// </summary>
 internal static partial class JoiningNode
 {
@@ -40,7 +40,7 @@ internal static partial class JoiningNode
         catch (Exception other) when (
             other is StorageDamagedException or StorageRefusedException or IOException or UnauthorizedAccessException)
         {
-            // The start of the node finds the same error and explains it.
+            // Continue with the unchanged plan. The node gets the same error when it starts, and explains the error then.
             return plan;
         }
 
@@ -89,7 +89,10 @@ internal static partial class JoiningNode
             Advice = "name another node of the cluster with --join if it does not come",
         };
 
-    /// <summary>The login at a member: the node certificate, or without TLS the user or the token in the environment.</summary>
+    /// <summary>
+    /// Returns the credentials for logging in at a member. With TLS, this is the node certificate. Without TLS, it is the user or
+    /// the token in the environment.
+    /// </summary>
     /// <exception cref="CommandFailedException">The environment is invalid.</exception>
     private static ClientCredentials CredentialsOf(NodePlan plan, Uri url)
     {
@@ -102,7 +105,7 @@ internal static partial class JoiningNode
             };
         }
 
-        // The member may show a certificate of a public authority (tls.publicFolder).
+        // Also trust the system's authorities, because the member may show a public certificate (tls.publicFolder).
         using var system = new X509Store(StoreName.Root, StoreLocation.LocalMachine, OpenFlags.ReadOnly);
         X509Certificate2Collection authorities = system.Certificates;
         authorities.AddRange(node.Authorities.Certificates.ToArray());

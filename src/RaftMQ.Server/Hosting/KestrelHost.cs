@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Hosting;
 internal static class KestrelHost
 {
     /// <summary>Returns a builder for a server on some ports.</summary>
-    /// <param name="logs">Stays open when the server stops.</param>
+    /// <param name="logs">The logger factory. The server does not dispose it.</param>
     /// <param name="wrapSockets">Wraps the socket transport, at least in a <see cref="BoundedTransport"/>.</param>
     /// <param name="configure">Sets up the connection middleware of a port.</param>
     public static WebApplicationBuilder CreateBuilder(
@@ -58,7 +58,10 @@ internal static class KestrelHost
         }
     }
 
-    /// <summary>The framework's lifetime would stop a listener too early. <see cref="StopSignal"/> handles signals.</summary>
+    /// <summary>
+    /// A host lifetime that does nothing. The default lifetime would stop a listener too early after a signal.
+    /// <see cref="StopSignal"/> handles signals instead.
+    /// </summary>
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

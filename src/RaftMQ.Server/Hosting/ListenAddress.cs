@@ -15,24 +15,26 @@ internal delegate Task<IPAddress[]> NameLookup(string name, CancellationToken ca
 /// <summary>Resolves and checks listen addresses, and explains why an address cannot be used.</summary>
 internal static class ListenAddress
 {
-    /// <summary>What to do if <c>raftmq serve</c> may not listen in clear text.</summary>
+    /// <summary>The advice in the error message when <c>raftmq serve</c> refuses to listen in clear text.</summary>
     public const string ServeAdvice =
         "create certificates with `raftmq secure init` and set tls.folder, or accept that with `raftmq serve --allow-insecure`";
 
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Every address of this machine, by IPv4 and IPv6.</summary>
+    /// <summary>The wildcard address, which stands for all IPv4 and IPv6 addresses of this machine.</summary>
     private static IPAddress Every => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
 
     /// <summary>
-    /// Resolves an address of this machine. Debian resolves a machine's own name to 127.0.1.1. So if the port may be public, a
-    /// name with only loopback addresses stands for every address.
+    /// Resolves a listen address. If the port may be public, a name that has only loopback addresses resolves to the wildcard
+    /// address, because Debian resolves a machine's own name to 127.0.1.1.
     /// </summary>
-    /// <param name="address">As configured.</param>
+    /// <param name="address">The address in the configuration.</param>
     /// <param name="place">The key of the address in the configuration.</param>
     /// <param name="mayBePublic">Whether other machines may reach the address.</param>
     /// <param name="lookup">Replaces the system's name service in tests.</param>
-    /// <param name="advice">What to do if the address must not be public; by default, to allow clear text.</param>
+    /// <param name="advice">
+    /// The advice in the error if the address is public but must not be. By default, the advice is to allow clear text.
+    /// </param>
     /// <exception cref="CommandFailedException">
     /// The name is unknown, or the address is public although that is not allowed.
     /// </exception>
@@ -71,8 +73,8 @@ internal static class ListenAddress
     }
 
     /// <summary>
-    /// For an end point at 127.0.0.1, the same port at ::1, because some clients resolve "localhost" to ::1 alone. Null if that
-    /// port is not available.
+    /// Returns the same port at ::1 for an end point at 127.0.0.1, because some clients resolve "localhost" only to ::1. Returns
+    /// null for any other end point, or if the port is not available.
     /// </summary>
     public static IPEndPoint? OtherLoopback(IPEndPoint endPoint)
     {

@@ -23,16 +23,16 @@ internal sealed record NodePlan
     /// <summary>The address of the HTTP port that every node has.</summary>
     public IPEndPoint Clients => Listeners[0].Address;
 
-    /// <summary>The most connections of clients from one remote address.</summary>
+    /// <summary>The maximum number of client connections from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
 
-    /// <summary>Who may log in beside the stored users, and the limits of logins.</summary>
+    /// <summary>The login settings: who may log in besides the stored users, and the limits for logins.</summary>
     public AccessOptions Access { get; init; } = new();
 
     /// <summary>The provider of JWTs. Without an issuer there is no provider.</summary>
     public OpenIdSettings OpenId { get; init; } = new();
 
-    /// <summary>Whether clear text may cross the network.</summary>
+    /// <summary>Whether the node may use clear text on addresses that other machines can reach.</summary>
     public bool AllowsInsecure { get; init; }
 
     /// <summary>The certificates; null if all ports use clear text.</summary>
@@ -63,7 +63,7 @@ internal sealed record NodePlan
 
     public bool MetricsEnabled { get; init; } = true;
 
-    /// <summary>What the node sends to a collector; null for nothing.</summary>
+    /// <summary>The settings for exporting metrics and spans with OTLP; null if nothing is exported.</summary>
     public OtlpSettings? Otlp { get; init; }
 
     /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
@@ -72,7 +72,9 @@ internal sealed record NodePlan
     /// <summary>Whether an orderly stop deletes the data folder. This is a rule of the assignment.</summary>
     public bool RemoveDataAtStop { get; init; }
 
-    /// <summary>Returns this plan with TLS for clients and peers; null changes nothing.</summary>
+    /// <summary>
+    /// Returns a copy of this plan with TLS for clients and peers. Without certificates, returns the plan unchanged.
+    /// </summary>
     public NodePlan SecuredBy(NodeCertificates? certificates) => certificates is null ? this
         : this with { Certificates = certificates, Peers = Peers with { Certificates = certificates.ForPeers } };
 

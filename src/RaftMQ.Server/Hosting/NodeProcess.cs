@@ -23,22 +23,26 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal static partial class NodeProcess
 {
-    // The node stops within about three seconds. One more second is for the last responses, and the rest for the remaining work.
+    // The time limit for an orderly stop. The node itself stops within about three seconds. One more second is for sending the
+    // last responses, and the last second is for the remaining work.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the node still accepts connections while each response closes its connection. Active clients send a request in
-    /// this time and then leave.
+    /// The duration of the first phase of draining. The node still accepts connections, but each response closes its connection.
+    /// Active clients send a request in this time and then leave.
     /// </summary>
     private static readonly TimeSpan DrainDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long the node then waits for the remaining clients. Their requests take milliseconds if there is a leader.
+    /// How long the node waits for the remaining clients after it has stopped accepting connections. Their requests take
+    /// milliseconds if there is a leader.
     /// </summary>
     private static readonly TimeSpan LastRequests = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>After this time the remaining connections are closed. The node has sent all its responses well before.</summary>
+    /// <summary>
+    /// The timeout for draining, after which the remaining connections are closed. The node has sent all responses well before.
+    /// </summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Runs the node until it ends or is asked to stop.</summary>
@@ -142,7 +146,7 @@ internal static partial class NodeProcess
         await Task.Delay(DrainDelay);
         if (isShared)
         {
-            // The other nodes use the same listener, and the node needs these connections to hand over leadership.
+            // Keep the listener open. The other nodes use it too, and this node needs their connections to transfer leadership.
             return Task.CompletedTask;
         }
 
@@ -158,7 +162,7 @@ internal static partial class NodeProcess
         await Task.WhenAny(stopping, Task.Delay(StopLimit));
         if (!stopping.IsCompleted)
         {
-            // Not an exception: disposing the node would hang in the same way.
+            // Exit instead of throwing. An exception would dispose the node, which would hang in the same way.
             await Console.Error.WriteLineAsync(
                 $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; all acknowledged data is on "
                 + "disk");
@@ -167,8 +171,8 @@ internal static partial class NodeProcess
 
         await stopping;
 
-        // First the node, which responds to waiting requests. Then the connections to other nodes, which may belong to the
-        // listener. The listener is last, so that all responses are sent.
+        // Stop the node first, so that it responds to waiting requests. Then close the connections to other nodes, which may
+        // belong to the listener. Stop the listener last, so that all responses are sent.
         async Task StopAllAsync()
         {
             await node.StopAsync(handOver);
@@ -207,7 +211,8 @@ internal static partial class NodeProcess
         }
         catch (IOException failure)
         {
-            // A full or unmounted disk may be available at the next start. A file in the place of the folder stays there.
+            // A full or unmounted disk may work at the next start, so it counts as a disk failure. A file at the path of the
+            // folder does not go away by itself, so it needs the operator.
             ExitCode code = File.Exists(plan.DataFolder) ? ExitCode.DataRefused : ExitCode.DiskFailed;
             throw new CommandFailedException(code, $"the data folder {plan.DataFolder} cannot be used: {failure.Message}");
         }

@@ -5,18 +5,19 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The number of files that the process may have open (RLIMIT_NOFILE), sockets included. Clients get the descriptors that the
-/// node does not need: a node without a descriptor for its log cannot continue.
+/// The number of files that the process may have open (RLIMIT_NOFILE), sockets included. Clients get only the descriptors that
+/// the node does not need itself, because a node cannot continue if it cannot open its log.
 /// </summary>
 internal static partial class OpenFileLimit
 {
     /// <summary>
-    /// What the node needs without clients: up to 220 for the program's libraries, which .NET opens twice each, 100 for peers (64
-    /// that have not introduced themselves, two for each of 18 members), and some for the log, bodies and snapshots.
+    /// The number of file descriptors that the node needs without clients: up to 220 for the program's libraries, which .NET
+    /// opens twice each, 100 for peers (64 connections in their handshake, and two for each of 18 members), and some for the log,
+    /// bodies and snapshots.
     /// </summary>
     public const int ReservedForNode = 352;
 
-    /// <summary>The lowest limit with which a node starts.</summary>
+    /// <summary>The minimum limit of open files. With a lower limit the node does not start.</summary>
     public const int MinFiles = 512;
 
     private const string Advice = "LimitNOFILE= in the systemd unit, or ulimit -n";

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Every file that this program writes may hold messages: data, backups, logs. Only the owner can read these files, whatever the
-/// mode of the folder.
+/// Makes all files that this program creates readable only by their owner, whatever the mode of the folder. Data files, backups
+/// and logs may all contain messages.
 /// </summary>
 internal static partial class OwnerOnly
 {

@@ -6,13 +6,13 @@ using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>What all ports for clients share: TLS, and the limit for each remote address.</summary>
+/// <summary>The protection that all client ports share: TLS, and the connection limit for each remote address.</summary>
 internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
 {
     private readonly ConnectionsPerAddress _connections = new(plan.MaxConnectionsPerAddress);
     private readonly LogLimiter _limiter = new();
 
-    /// <summary>Null if all ports use clear text.</summary>
+    /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
 
     /// <summary>Closes a connection at once if its remote address has too many connections.</summary>

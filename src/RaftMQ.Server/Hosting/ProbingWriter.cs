@@ -5,8 +5,8 @@ using System.IO.Pipelines;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The output of a connection. While a request waits, this writer can send the first bytes of the response early. These bytes are
-/// the same in every response, and a client that has closed the connection rejects them.
+/// Wraps the output of a connection, to detect a disconnected client. While a request waits, this writer can send the first bytes
+/// of the response early. These bytes are the same in every response. If the client has closed the connection, the write fails.
 /// </summary>
 /// <param name="output">The output of the transport.</param>
 internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
@@ -17,14 +17,15 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
     private int _sentEarly;
     private ArrayBufferWriter<byte>? _response;
 
-    // Kestrel begins every response with its own HTTP version, also for HTTP/1.0 clients (RFC 9110, section 2.5).
+    // The first bytes of every response. Kestrel always sends its own HTTP version, also to HTTP/1.0 clients (RFC 9110, section
+    // 2.5).
     private static ReadOnlySpan<byte> Beginning => "HTTP/1.1 "u8;
 
     public override bool CanGetUnflushedBytes => output.CanGetUnflushedBytes;
 
     public override long UnflushedBytes => output.UnflushedBytes + (_response?.WrittenCount ?? 0);
 
-    /// <summary>The next bytes that are written begin a response.</summary>
+    /// <summary>Called when Kestrel has processed input. The next bytes that Kestrel writes begin a response.</summary>
     public void ExpectResponse() => _isResponding = false;
 
     /// <summary>Sends one more byte of the response, unless the real response has begun.</summary>
@@ -36,7 +37,7 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
         {
             if (_isResponding || _isCompleted || UnflushedBytes > 0)
             {
-                // Kestrel notices the failure by itself.
+                // No probe is needed. If Kestrel is writing the response, it notices a closed connection by itself.
                 return true;
             }
 
@@ -108,7 +109,7 @@ internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
         }
     }
 
-    // The bytes that were sent early must be left out. So the response is buffered until the flush.
+    // Writes the buffered response, without the bytes that were sent early as probes.
     private void WriteRest()
     {
         if (_response is { WrittenCount: > 0 })

@@ -8,8 +8,9 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Kestrel refuses invalid HTTP, and an oversized request line or header, with a response that has no body. Kestrel raises an
-/// event before it sends that response. This class then adds the reason and the limit to the headers.
+/// Adds the reason and the limit to the headers of Kestrel's own error responses. Kestrel refuses invalid HTTP, and an oversized
+/// request line or header, with a response that has no body. This class observes the event that Kestrel raises before it sends
+/// that response.
 /// </summary>
 internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>>
 {
@@ -19,7 +20,7 @@ internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>
 
     private ProtocolRefusals(HttpOptions options) => _options = options;
 
-    /// <summary>Adds the reasons until the result is disposed.</summary>
+    /// <summary>Subscribes to Kestrel's events. Dispose the result to unsubscribe.</summary>
     public static IDisposable Explain(DiagnosticListener events, HttpOptions options) =>
         events.Subscribe(new ProtocolRefusals(options), name => name == BadRequestEvent);
 
@@ -46,8 +47,8 @@ internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>
             response.Headers.RetryAfter = reason.RetryAfterSeconds.ToString(CultureInfo.InvariantCulture);
         }
 
-        // Kestrel would remove the header before it sends the response, so the response is sent now. The response is so short
-        // that it never waits for the client.
+        // Send the response now, because Kestrel would remove the added headers before it sends the response itself. The response
+        // is so short that sending never waits for the client.
         response.Headers.Connection = "close";
         _ = features.Get<IHttpResponseBodyFeature>()?.StartAsync();
     }

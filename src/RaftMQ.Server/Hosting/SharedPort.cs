@@ -17,7 +17,7 @@ internal sealed partial class SharedPort(
     ClientConnections clients, Func<Stream, EndPoint?, CancellationToken, Task> accept, ILogger logger)
 {
     /// <summary>
-    /// The most connections of peers: 64 that have not introduced themselves, and one for each of 18 members.
+    /// The maximum number of peer connections: 64 in their handshake, and one for each of 18 members.
     /// <see cref="OpenFileLimit.ReservedForNode"/> includes these connections.
     /// </summary>
     public const int MaxPeers = 82;

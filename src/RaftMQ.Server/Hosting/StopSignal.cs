@@ -25,7 +25,7 @@ internal sealed partial class StopSignal
 
     private readonly TaskCompletionSource<StopRequest> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Ends when the process is asked to stop.</summary>
+    /// <summary>Completes when the process is asked to stop.</summary>
     public Task<StopRequest> Requested => _requested.Task;
 
     /// <summary>Listens to the signals of this process.</summary>
@@ -63,8 +63,8 @@ internal sealed partial class StopSignal
         ProcessSignals.Handle(signal, () => Request(new StopRequest(name, HandsOver: true)));
 
     /// <summary>
-    /// SIGHUP asks a service to reload its configuration, which a node cannot do. SIGHUP also comes when a terminal is closed: a
-    /// node that was started in that terminal stops.
+    /// Handles SIGHUP. If the node's terminal was closed, the node stops. Otherwise the signal asks to reload the configuration,
+    /// which a node cannot do, so the signal is logged and ignored.
     /// </summary>
     private void ListenForHangup(ILogger logger)
     {

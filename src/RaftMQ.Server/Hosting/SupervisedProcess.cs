@@ -3,20 +3,20 @@ using System.Runtime.InteropServices;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// A node under the supervisor of <c>raftmq dev</c>. Ctrl-C and the end of a terminal reach the whole process group. The node
-/// ignores both, because the supervisor handles them. The supervisor holds the other end of the node's standard input. The node
-/// stops when that pipe is closed, also if the supervisor has died. SIGTERM stops only this node, which then hands over its
-/// leadership.
+/// A node under the supervisor of <c>raftmq dev</c>. The signals for Ctrl-C and for a closed terminal reach the whole process
+/// group. The node ignores both, because the supervisor handles them. The supervisor holds the other end of the node's standard
+/// input. The node stops when that pipe is closed, also if the supervisor has died. SIGTERM stops only this node, which then
+/// hands over its leadership.
 /// </summary>
 internal static class SupervisedProcess
 {
     /// <summary>The option that marks a supervised node.</summary>
     public const string Option = "--supervised";
 
-    // Kept until the end of the process. A collected registration would no longer ignore the signals.
+    // Keeps the registrations alive. If the garbage collector removed them, the signals would no longer be ignored.
     private static PosixSignalRegistration[] _ignored = [];
 
-    /// <summary>Call this method first: afterwards, signals of the terminal do not end this process.</summary>
+    /// <summary>Makes a supervised node ignore SIGINT and SIGHUP. Call this method at the very start of the process.</summary>
     public static void IgnoreTerminalIfSupervised(string[] args)
     {
         if (args.Contains(Option))
@@ -25,7 +25,9 @@ internal static class SupervisedProcess
         }
     }
 
-    /// <summary>Calls back when standard input has ended, because the supervisor has ended.</summary>
+    /// <summary>
+    /// Calls <paramref name="gone"/> when standard input ends, which means that the supervisor has closed the pipe or has died.
+    /// </summary>
     public static void OnSupervisorGone(Action gone)
     {
         var watch = new Thread(() =>

@@ -27,7 +27,10 @@ internal static class EntryText
     /// <summary>The kind of a request, for example <c>declare-queue</c>.</summary>
     public static string NameOf(OperationKind kind) => JsonNamingPolicy.KebabCaseLower.ConvertName(kind.ToString());
 
-    /// <summary>For example <c>publish "orders" by user "alice"</c>. A request of a node itself has no user.</summary>
+    /// <summary>
+    /// Describes a request, for example <c>publish "orders" by user "alice"</c>. A request that a node itself has sent has no
+    /// user.
+    /// </summary>
     public static string Describe(in Request request, Utf8Text user)
     {
         string queue = request.ReadOperation().QueueText is { } name ? $" \"{Printable(name)}\"" : "";
@@ -65,10 +68,14 @@ internal static class EntryText
         }
     }
 
-    /// <summary>Text from a log or a folder, on one line and without control characters.</summary>
+    /// <summary>
+    /// Makes untrusted text safe for a terminal: cuts a long text, and escapes line breaks and other control characters.
+    /// </summary>
     public static string Printable(string text) => Escaped(text.Length > LongestText ? text[..LongestText] + "…" : text);
 
-    /// <summary>Half of a surrogate pair, which a cut may leave, becomes a replacement character.</summary>
+    /// <summary>
+    /// Escapes a text as in JSON. Cutting a text may leave half of a surrogate pair, which becomes a replacement character.
+    /// </summary>
     private static string Escaped(string text) =>
         JsonEncodedText.Encode(Encoding.UTF8.GetBytes(text), JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Value;
 
@@ -81,7 +88,9 @@ internal static class EntryText
         return $"{version}members {string.Join(", ", membership.Members.Select(member => NameOf(member) + SuffrageOf(member)))}";
     }
 
-    /// <summary>A learner has no incarnation yet.</summary>
+    /// <summary>
+    /// Returns the node id of a member, with its incarnation if that is known. A learner has no incarnation yet.
+    /// </summary>
     private static string NameOf(Member member) => member.Incarnation == 0 ? member.Node.ToString() : member.Server.ToString();
 
     private static string SuffrageOf(Member member)

@@ -53,7 +53,7 @@ internal sealed class JsonLineFormatter() : ConsoleFormatter(FormatterName)
             return;
         }
 
-        // The message has no values of its own.
+        // If the template is only "{Text}", the values would repeat the message, so they are left out.
         if (values.Any(value => value is { Key: OriginalFormat, Value: "{Text}" }))
         {
             return;

@@ -24,7 +24,7 @@ internal static class Logs
         // If this category is enabled, the framework creates an activity for every request.
         logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
 
-        // The caller reports in one line that a listener cannot start.
+        // Silence the host's error about a listener that cannot start. The caller reports that failure in one line.
         logging.AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         logging.AddConsole(console =>
         {

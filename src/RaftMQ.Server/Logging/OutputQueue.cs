@@ -12,7 +12,7 @@ internal sealed class OutputQueue : TextWriter
 {
     public const int MaxLines = 2_500;
 
-    /// <summary>How long the end of the process may wait for the last lines.</summary>
+    /// <summary>How long the process waits at its exit for the queued lines to be written.</summary>
     private static readonly TimeSpan LastLinesWait = TimeSpan.FromSeconds(1);
 
     private readonly TextWriter _output;
@@ -23,7 +23,7 @@ internal sealed class OutputQueue : TextWriter
 
     /// <summary>Starts the thread that writes.</summary>
     /// <param name="output">Where the lines go.</param>
-    /// <param name="formatLoss">Formats the sentence that counts the lost lines as a line of this output.</param>
+    /// <param name="formatLoss">Formats the notice about dropped lines as a line of this output.</param>
     public OutputQueue(TextWriter output, Func<string, string> formatLoss)
     {
         (_output, _formatLoss) = (output, formatLoss);
@@ -36,14 +36,15 @@ internal sealed class OutputQueue : TextWriter
     public override Encoding Encoding => _output.Encoding;
 
     /// <summary>
-    /// Puts a queue before standard error. The end of the process waits for the last lines, for a second at most.
+    /// Replaces standard error with a queue. At its exit, the process waits up to a second for the queued lines.
     /// </summary>
     public static void ReplaceStandardError(Func<string, string> formatLoss) =>
         Console.SetError(FlushedAtExit(new OutputQueue(Console.Error, formatLoss)));
 
     /// <summary>
-    /// A queue for standard output, which is flushed in the same way at the end. The queue does not replace
-    /// <see cref="Console.Out"/>: .NET locks that object while it writes, so every user of that object would wait, too.
+    /// Creates a queue for standard output. At its exit, the process waits up to a second for the queued lines. The queue does
+    /// not replace <see cref="Console.Out"/>: .NET locks that object while it writes, so every user of that object would wait,
+    /// too.
     /// </summary>
     public static OutputQueue ToStandardOutput(Func<string, string> formatLoss) =>
         FlushedAtExit(new OutputQueue(Console.Out, formatLoss));
@@ -92,7 +93,7 @@ internal sealed class OutputQueue : TextWriter
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                // A full disk, or a closed terminal.
+                // The write has failed, for example because of a full disk or a closed terminal. Count the line as lost.
                 Interlocked.Add(ref _lost, lost + 1);
             }
         }

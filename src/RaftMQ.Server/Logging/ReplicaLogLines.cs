@@ -146,7 +146,7 @@ internal static partial class ReplicaLogLines
         + "network loses messages; check them")]
     public static partial void PeerUnreachable(ILogger logger, NodeId node, string seconds);
 
-    // Also a warning, for people who read only warnings.
+    // This good news is logged as a warning, so that people who read only warnings see that the problem has ended.
     [LoggerMessage(LogLevel.Warning, "node {Node} responds again, after {Seconds} s")]
     public static partial void PeerReachable(ILogger logger, NodeId node, string seconds);
 
@@ -195,7 +195,10 @@ internal static partial class ReplicaLogLines
     [LoggerMessage(LogLevel.Warning, "{Text}")]
     public static partial void Unknown(ILogger logger, string text);
 
-    /// <summary>The second lines of events that have two. One class cannot use an event name twice.</summary>
+    /// <summary>
+    /// The alternative lines for events that have two texts. They need a separate class, because one class cannot use an event
+    /// name twice.
+    /// </summary>
     public static partial class Variant
     {
         [LoggerMessage(

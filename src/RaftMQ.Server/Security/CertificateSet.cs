@@ -8,7 +8,7 @@ namespace RaftMQ.Server.Security;
 
 /// <summary>The checked contents of a TLS folder.</summary>
 /// <param name="Own">The certificate with its key and its chain.</param>
-/// <param name="Authorities">The certificates in <c>ca.crt</c>. A public folder may have none.</param>
+/// <param name="Authorities">The certificates in <c>ca.crt</c>. The folder <c>tls.publicFolder</c> may have none.</param>
 /// <param name="ExpiresAt">When the certificate or one of its authorities expires.</param>
 internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAuthorities Authorities, DateTimeOffset ExpiresAt)
 {
@@ -50,7 +50,7 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
         }
     }
 
-    // A certificate without this extension may be used for everything (RFC 5280, section 4.2.1.12).
+    // Requires an extended key usage. A certificate without that extension is valid for every usage (RFC 5280, section 4.2.1.12).
     private static void RequireUsage(X509Certificate2 own, string usage, string name)
     {
         if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>()

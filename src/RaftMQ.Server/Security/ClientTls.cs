@@ -22,7 +22,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     private readonly LogLimiter _limiter = new();
 
     /// <summary>Adds TLS to a port.</summary>
-    /// <param name="protocol">The name of the protocol in ALPN (RFC 7301), for clients that offer names.</param>
+    /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
     public void Use(ListenOptions listen, SslApplicationProtocol protocol)
     {
         listen.Use(CloseUnreadableHello);
@@ -65,10 +65,10 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
             ApplicationProtocols = [protocol],
             AllowRenegotiation = false,
 
-            // A resumed session has lost the intermediate certificates of its client.
+            // Disable session resumption, because a resumed session no longer has the client's intermediate certificates.
             AllowTlsResume = false,
 
-            // This option only asks for a certificate. The callback decides.
+            // Despite its name, this option only requests a certificate. The callback below also accepts a client without one.
             ClientCertificateRequired = true,
             CertificateChainPolicy = policy,
             RemoteCertificateValidationCallback = (_, shown, chain, errors) =>

@@ -33,7 +33,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
         _polling = PollAsync();
     }
 
-    /// <summary>The node certificate in force.</summary>
+    /// <summary>The current node certificate.</summary>
     public CertificateSet Node => _node.Current;
 
     /// <summary>The separate certificate of the client ports; null if these ports use the node certificate.</summary>
@@ -42,7 +42,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
     /// <summary>The text of <c>admin.hash</c> at the start; null if the file is missing.</summary>
     public string? AdminPasswordHash { get; }
 
-    /// <summary>The days until the first certificate in force expires.</summary>
+    /// <summary>The number of days until the first of the current certificates expires.</summary>
     public double DaysLeft => Math.Min(_node.DaysLeft, _public?.DaysLeft ?? double.MaxValue);
 
     /// <summary>Returns the certificates for a new connection between nodes.</summary>
@@ -83,7 +83,8 @@ internal sealed class NodeCertificates : IAsyncDisposable
     {
         while (!_stopping.IsCancellationRequested)
         {
-            // After a late tick of a periodic timer, two polls could see the same unfinished copy.
+            // Use a delay, not a periodic timer. After a late tick, two polls could follow each other at once, and both could
+            // read the same half-copied files.
             await Task.Delay(PollInterval, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _node.Poll();
             _public?.Poll();

@@ -46,7 +46,10 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
 
     public IDisposable? OnChange(Action<JwtBearerOptions, string?> listener) => null;
 
-    /// <summary>A separate method, so that only a node with a provider loads the library.</summary>
+    /// <summary>
+    /// Creates the function that verifies tokens. This method is not inlined, so that only a node with a provider loads the JWT
+    /// library.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public static Func<string, Task<OpenIdLogin?>> VerifierOf(OpenIdSettings settings, ILogger logger) =>
         new OpenIdProvider(settings, logger).VerifyAsync;

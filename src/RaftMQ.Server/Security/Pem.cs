@@ -20,7 +20,7 @@ internal static class Pem
             certificates.Clear();
         }
 
-        // The library skips a certificate that is cut off.
+        // Compare the counts, because ImportFromPem silently skips a truncated certificate.
         return certificates.Count > 0 && certificates.Count == text.AsSpan().Count("-----BEGIN CERTIFICATE-") ? certificates
             : throw new TlsFolderException($"{file} does not hold complete certificates in PEM format; copy it again");
     }

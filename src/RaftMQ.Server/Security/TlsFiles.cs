@@ -2,7 +2,7 @@ using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Server.Security;
 
-/// <summary>The texts in a TLS folder. The names are those of a Kubernetes TLS secret.</summary>
+/// <summary>The contents of the files in a TLS folder. The file names are those of a Kubernetes TLS secret.</summary>
 /// <param name="Certificate">The certificate and its chain; null if the file is missing.</param>
 /// <param name="Key">The private key; null if the file is missing.</param>
 /// <param name="Authorities">The trusted authorities; null if the file is missing.</param>
@@ -49,6 +49,6 @@ internal sealed record TlsFiles(string? Certificate, string? Key, string? Author
         }
     }
 
-    /// <summary>Leaves out the key.</summary>
+    /// <summary>Returns only the name of the type, so that the private key never appears in a log.</summary>
     public override string ToString() => nameof(TlsFiles);
 }

@@ -4,15 +4,17 @@ using RaftMQ.Broker;
 namespace RaftMQ.Server.Security;
 
 /// <summary>
-/// A folder with certificates that may be replaced while the node runs. The contents of the files are compared, because a file
-/// watcher misses the symbolic link that Kubernetes swaps.
+/// A folder with certificates that may be replaced while the node runs. Changes are found by polling the contents of the files,
+/// because a file watcher does not notice when Kubernetes swaps a symbolic link.
 /// </summary>
 internal sealed partial class TlsFolder
 {
-    /// <summary>With fewer days left, a warning is logged once a day.</summary>
+    /// <summary>The number of days before a certificate expires from which a warning is logged once a day.</summary>
     public const int WarningDays = 30;
 
-    /// <summary>A file that is locked for more polls in a row is reported.</summary>
+    /// <summary>
+    /// The maximum number of polls in a row that may find a file locked. After that, the lock is reported as a problem.
+    /// </summary>
     public const int MaxLockedPolls = 20;
 
     private readonly string _path;
@@ -66,7 +68,7 @@ internal sealed partial class TlsFolder
         }
         catch (TlsFolderException copying) when (copying.IsLocked && _lockedPolls < MaxLockedPolls)
         {
-            // The copy is still in progress.
+            // Another program is still writing a file. Try again at the next poll.
             _lockedPolls++;
             _lastRead = _inForce;
         }

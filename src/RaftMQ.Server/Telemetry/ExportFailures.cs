@@ -16,7 +16,9 @@ internal sealed partial class ExportFailures(ILogger logger) : EventListener
         }
     }
 
-    /// <summary>The values of an event may hold secrets, so only its name is logged.</summary>
+    /// <summary>
+    /// Logs an event of the exporter. Only the name of the event is logged, because its values may hold secrets.
+    /// </summary>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
         if (_limiter.MayLog(out int suppressed))

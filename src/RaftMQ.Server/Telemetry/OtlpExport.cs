@@ -13,7 +13,7 @@ namespace RaftMQ.Server.Telemetry;
 /// </summary>
 internal sealed partial class OtlpExport : IDisposable
 {
-    /// <summary>How long a node that stops waits for the collector.</summary>
+    /// <summary>How long a stopping node waits for its last export to the collector.</summary>
     private const int LastExportMs = 500;
 
     private readonly ExportFailures _failures;
@@ -24,7 +24,8 @@ internal sealed partial class OtlpExport : IDisposable
         _failures = new ExportFailures(logger);
         _sdk = OpenTelemetrySdk.Create(builder =>
         {
-            // The variables come last, so that they override the names.
+            // The detector for environment variables comes last, so that the variables override the service name and the other
+            // attributes.
             builder.ConfigureResource(resource => resource
                 .AddService("raftmq", serviceVersion: ProgramVersion.Number, serviceInstanceId: $"{node.Value}")
                 .AddEnvironmentVariableDetector());
@@ -35,13 +36,15 @@ internal sealed partial class OtlpExport : IDisposable
         LogExporting(logger, !settings.Traces ? "metrics" : !settings.Metrics ? "traces" : "metrics and traces");
     }
 
-    /// <summary>Inlining would load the SDK when the caller is compiled.</summary>
+    /// <summary>
+    /// Starts the export. This method is not inlined, because inlining would load the SDK as soon as the caller is compiled.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public static IDisposable Start(OtlpSettings settings, NodeId node, ILogger logger) => new OtlpExport(settings, node, logger);
 
     public void Dispose()
     {
-        // Disposing alone would wait for seconds if the collector does not respond.
+        // Shut down with a timeout first. Dispose alone would wait for seconds if the collector does not respond.
         _sdk.TracerProvider.Shutdown(LastExportMs);
         _sdk.MeterProvider.Shutdown(LastExportMs);
         _sdk.Dispose();

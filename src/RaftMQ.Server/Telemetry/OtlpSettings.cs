@@ -3,8 +3,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Server.Telemetry;
 
 /// <summary>
-/// What the standard variables of OpenTelemetry ask a node to export. This record uses no type of the SDK, so that a node without
-/// an endpoint never loads the SDK.
+/// The signals that a node exports, according to OpenTelemetry's standard environment variables. This record uses no type of the
+/// SDK, so that a node without an endpoint never loads the SDK.
 /// </summary>
 /// <param name="Metrics">Whether metrics are exported.</param>
 /// <param name="Traces">Whether spans are exported.</param>
@@ -29,7 +29,8 @@ internal sealed record OtlpSettings(bool Metrics, bool Traces)
         bool Is(string name, string value) =>
             value.Equals(environment.GetValueOrDefault(name), StringComparison.OrdinalIgnoreCase);
 
-        // The SDK would use localhost instead. The value is not shown: it may hold a password.
+        // Refuse an invalid endpoint, because the SDK would silently use localhost instead. The error does not show the value,
+        // which may hold a password.
         bool HasEndpoint(string name) => environment.GetValueOrDefault(name) is { Length: > 0 } text
             && (Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https" ? true
                 : throw new CommandFailedException(

@@ -3,11 +3,12 @@ using System.Diagnostics;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Limits the memory of large request bodies and of their parsed JSON. One user cannot lock out the others: a user that
-/// needs little may exceed the limit, and a slow request gives way to a user that has less.
+/// Limits the memory of large request bodies and of their parsed JSON. Two rules keep one user from locking out the others. A
+/// user with little memory in use may exceed the limit. And a slow request is aborted if a user with less memory in use is
+/// refused.
 /// </summary>
-/// <param name="limit">The bytes of all requests. A request that is alone always fits.</param>
-/// <param name="patience">How long a request keeps its memory although another user needs it.</param>
+/// <param name="limit">The maximum number of bytes for all requests together. A request that is alone may exceed it.</param>
+/// <param name="patience">How long a request may keep its memory before it can be aborted for another user.</param>
 internal sealed class BodyMemory(long limit, TimeSpan patience)
 {
     private readonly HashSet<Share> _shares = [];
@@ -30,11 +31,12 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
                 return true;
             }
 
-            // Release inside the lock, so that the last remaining body is alone and fits.
+            // Release the refused share inside the lock. Then, of several competing bodies, the last is alone and is allowed.
             Release(share);
             long kept = _ofUsers.GetValueOrDefault(share.User);
 
-            // Inside the lock, too: after its release the context of a request may be reused for another request.
+            // Abort the largest slow request of any user that has more memory than this user. This must happen inside the lock:
+            // once a request has released its share, its HttpContext may be reused for another request.
             _shares.Where(other => _ofUsers[other.User] > kept && Stopwatch.GetElapsedTime(other.Began) >= patience)
                 .MaxBy(other => other.Bytes)?.Context.Abort();
             return false;
@@ -58,7 +60,7 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
         }
     }
 
-    /// <summary>The memory of one request. Dispose it before the request ends.</summary>
+    /// <summary>The memory that one request has reserved. Dispose the share before the request ends.</summary>
     internal sealed class Share(BodyMemory memory, HttpContext context) : IDisposable
     {
         public HttpContext Context => context;
@@ -69,7 +71,10 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
 
         public long Bytes { get; set; }
 
-        /// <summary>Grows to a positive number of bytes. If the limit does not allow that, the whole share is released.</summary>
+        /// <summary>
+        /// Raises the reservation to <paramref name="bytes"/>, which must be positive. If the limit does not allow that, releases
+        /// the whole share and returns false.
+        /// </summary>
         public bool TryRaise(long bytes) => memory.TryRaise(this, bytes);
 
         public void Dispose() => memory.Release(this);

@@ -12,13 +12,18 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 internal static class BoundedJson
 {
-    /// <summary>More than any name needs. Errors repeat names, and the parser decodes them in pooled buffers.</summary>
+    /// <summary>
+    /// The maximum size of a JSON property name in bytes. No valid name is this long. The limit is needed because error messages
+    /// repeat names, and the parser decodes names into pooled buffers.
+    /// </summary>
     private const int MaxNameBytes = 4 * 1024;
 
     private static readonly JsonDocumentOptions _strict = new() { MaxDepth = HttpLimits.MaxJsonDepth };
 
-    /// <summary>Parses a body that is small, or whose tokens are counted.</summary>
-    /// <param name="example">A correct body.</param>
+    /// <summary>
+    /// Parses a body. The body must be small, or the caller must have checked it with <see cref="CountTokens"/>.
+    /// </summary>
+    /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">The body is not JSON.</exception>
     public static JsonElement Parse(ReadOnlySpan<byte> body, string example)
     {
@@ -59,7 +64,9 @@ internal static class BoundedJson
     public static ProblemException NotUnicode(string example) =>
         new(Problem.Of(Reason.BadJson, "a string is not valid Unicode", $"send {example}"));
 
-    /// <summary>A string in UTF-8. Unlike <see cref="JsonElement.GetString"/>, this leaves no large buffer in a pool.</summary>
+    /// <summary>
+    /// Returns a JSON string as UTF-8 bytes. Unlike <see cref="JsonElement.GetString"/>, this leaves no large buffer in a pool.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The string is not valid Unicode.</exception>
     public static byte[] Utf8Of(JsonElement text)
     {

@@ -17,7 +17,7 @@ internal enum FieldKind
     Flag,
     Text,
 
-    /// <summary>A string that may have many megabytes, so it is decoded only once.</summary>
+    /// <summary>A message payload: a string that may have many megabytes, and is therefore decoded only once.</summary>
     Payload,
 
     /// <summary>An object with any fields. <see cref="Messages.HeaderTable"/> checks them.</summary>
@@ -28,17 +28,19 @@ internal enum FieldKind
 }
 
 /// <summary>
-/// What a field of a body or a parameter of a query may be. The rule comes from the C# type and its data annotations, or from a
-/// row of a table of settings or limits.
+/// The validation rule for a field of a body or for a parameter of a query. The rule comes from the C# type and its data
+/// annotations, or from a row of a table of settings or limits.
 /// </summary>
 internal sealed record FieldRule(string Name, FieldKind Kind)
 {
     private static readonly ConcurrentDictionary<Type, FieldRule[]> _fieldsOfTypes = [];
 
-    /// <summary>The lowest number, or the least elements of a list.</summary>
+    /// <summary>The minimum value of a number, or the minimum number of elements in a list.</summary>
     public long Min { get; init; }
 
-    /// <summary>The highest number, the most bytes of a text, or the most elements of a list.</summary>
+    /// <summary>
+    /// The maximum value of a number, the maximum size of a text in bytes, or the maximum number of elements in a list.
+    /// </summary>
     public long Max { get; init; } = long.MaxValue;
 
     /// <summary>The allowed texts; empty for any text.</summary>
@@ -54,16 +56,18 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
     /// <summary>The rule for each element of a list.</summary>
     public FieldRule? Element { get; init; }
 
-    /// <summary>For the OpenAPI document, if the field has no XML comment.</summary>
+    /// <summary>The description in the OpenAPI document, for a field that has no XML comment.</summary>
     public string? Description { get; init; }
 
-    /// <summary>For the OpenAPI document: a number, a flag or a text; null for none.</summary>
+    /// <summary>The default value in the OpenAPI document: a number, a flag or a text; null for none.</summary>
     public object? Default { get; init; }
 
     public static FieldRule Number(string name, ValueRange range) =>
         new(name, FieldKind.Number) { Min = range.Min, Max = range.Max, AcceptsNull = range.MayBeNull };
 
-    /// <summary>The fields of a body that a table defines; null if the type is an ordinary record.</summary>
+    /// <summary>
+    /// Returns the rules for a body type whose fields come from a table of settings or limits; null for an ordinary record.
+    /// </summary>
     public static FieldRule[]? FieldsOfTable(Type type) =>
         type == typeof(QueueSettingValues) ? SettingValues.Rules()
         : type == typeof(VirtualHostLimitChanges) ? LimitRules(ResourceRow.OfVirtualHost)

@@ -24,7 +24,9 @@ internal sealed class JsonBody<T>(T value) : IEndpointParameterMetadataProvider
         builder.Metadata.Add(JsonBody.MetadataOf<T>());
 }
 
-/// <summary>Endpoint metadata: a lower limit for a <see cref="JsonBody{T}"/> than the one that messages need.</summary>
+/// <summary>
+/// Endpoint metadata that lowers the maximum size of a <see cref="JsonBody{T}"/>. The default is large enough for messages.
+/// </summary>
 internal sealed record BodyLimit(int Bytes);
 
 /// <summary>Checks JSON against the rules of a record, and deserializes it.</summary>
@@ -34,8 +36,8 @@ internal static class JsonBody
     private static readonly JsonSerializerOptions _options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
 
     /// <summary>
-    /// Names the type of the body for OpenAPI. It lists no media type, because the router would then refuse the other media types
-    /// without an error text.
+    /// Returns the metadata that tells OpenAPI the type of the body. The metadata lists no media type, because the router would
+    /// then refuse the other media types without an error text.
     /// </summary>
     public static IAcceptsMetadata MetadataOf<T>() => new AcceptsMetadata([], typeof(T));
 
@@ -55,8 +57,8 @@ internal static class JsonBody
         return Bind<T>(json, "the body", Example<T>.Json);
     }
 
-    /// <param name="place">Names the value in errors.</param>
-    /// <param name="example">A correct body.</param>
+    /// <param name="place">The name of the value in error messages, for example "the body".</param>
+    /// <param name="example">An example of a valid body, for error messages.</param>
     /// <exception cref="ProblemException">The value breaks a rule.</exception>
     public static T Bind<T>(JsonElement json, string place, string example)
     {
@@ -72,7 +74,7 @@ internal static class JsonBody
         }
     }
 
-    /// <summary>A correct body of a type.</summary>
+    /// <summary>Returns an example of a valid body of this type, for error messages.</summary>
     public static string ExampleOf<T>() => Example<T>.Json;
 
     /// <summary>The refusal of a body that lacks a field.</summary>
@@ -133,7 +135,9 @@ internal static class JsonBody
             throw FieldRule.Refused(name, Reason.UnknownField, $"there is no field \"{name}\"", $"the fields are {known}");
         }
 
-        /// <param name="element">The place of a list element, for example <c>messages[3]</c>; null for a field.</param>
+        /// <param name="element">
+        /// The path of a list element, for example <c>messages[3]</c>; null if the value is a field.
+        /// </param>
         private void RequireValue(JsonElement value, FieldRule rule, string? element)
         {
             switch (rule.Kind, value.ValueKind)
@@ -187,7 +191,10 @@ internal static class JsonBody
         };
     }
 
-    /// <summary>The usual converter would leave a buffer as large as the longest escaped string in the shared pool.</summary>
+    /// <summary>
+    /// Reads strings without pooled buffers. The default converter would leave a buffer as large as the longest escaped string in
+    /// the shared pool.
+    /// </summary>
     private sealed class UnpooledStrings : JsonConverter<string>
     {
         public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -20,7 +20,7 @@ public static class JsonErrors
     }
 
     /// <summary>The refusal of a request whose body is not JSON.</summary>
-    /// <param name="example">A correct body.</param>
+    /// <param name="example">An example of a valid body, for the error message.</param>
     internal static ProblemException Refused(JsonException error, string example) => new(Problem.Of(
         Contracts.Reason.BadJson, $"the body is not JSON: {Reason(error)} ({Place(error)})", $"send {example}"));
 }

@@ -16,7 +16,7 @@ public static class JsonKind
         _ => "null",
     };
 
-    /// <summary>The type of the value that a reader stands at.</summary>
+    /// <summary>The type of the value at the current position of a JSON reader.</summary>
     internal static string Describe(JsonTokenType token) => token switch
     {
         JsonTokenType.StartObject => "an object",

@@ -15,7 +15,7 @@ internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, Length);
 
-    /// <summary>Appends received bytes. If the memory is used up, the body is disposed.</summary>
+    /// <summary>Appends received bytes. If no memory is left, disposes the body and returns false.</summary>
     public bool TryAdd(in ReadOnlySequence<byte> more)
     {
         int length = Length + (int)more.Length;
@@ -29,7 +29,7 @@ internal sealed class LargeBody(BodyMemory.Share share, long? contentLength, int
         return true;
     }
 
-    /// <summary>Passes the share to the caller, who must dispose it.</summary>
+    /// <summary>Transfers the body's memory reservation to the caller, who must dispose the reservation.</summary>
     public BodyMemory.Share KeepShare()
     {
         _isShareKept = true;

@@ -13,7 +13,7 @@ public static class MediaType
     /// <summary>The media type of JSON.</summary>
     public const string Json = "application/json";
 
-    /// <summary>Requires that a body is declared as JSON, or not at all.</summary>
+    /// <summary>Requires that the content type of a request is JSON, or is missing.</summary>
     /// <exception cref="ProblemException">The body is declared as something else.</exception>
     internal static void RequireJson(HttpRequest request)
     {
@@ -39,7 +39,7 @@ public static class MediaType
         }
     }
 
-    /// <summary>Whether a body is declared as JSON in any encoding, or not at all.</summary>
+    /// <summary>Whether the content type of a request is JSON with any charset, or is missing.</summary>
     internal static bool MayBeJson(HttpRequest request) =>
         string.IsNullOrEmpty(request.ContentType) || request.ContentType == Json
         || (MediaTypeHeaderValue.TryParse(request.ContentType, out MediaTypeHeaderValue? type)

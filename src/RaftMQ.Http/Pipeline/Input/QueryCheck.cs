@@ -7,8 +7,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Endpoint metadata: checks a query against the handler's parameters and their data annotations, before ASP.NET binds them.
-/// An unknown parameter is refused, because a typing error must not delete more than was meant.
+/// Endpoint metadata: checks a query against the handler's parameters and their data annotations, before ASP.NET binds them. An
+/// unknown parameter is refused, because a mistyped condition such as <c>ifEmpty</c> would otherwise be ignored, and delete data.
 /// </summary>
 internal sealed class QueryCheck
 {
@@ -80,6 +80,6 @@ internal sealed record ExtraParameters(Lazy<FieldRule[]> Rules, Func<HttpRequest
         new([new FieldRule(RoutePaths.VirtualHost, FieldKind.Text) { Description = "The virtual host.", Default = "/" }]),
         _ => true);
 
-    /// <summary>The parameters of a route before the parameters of its group.</summary>
+    /// <summary>Returns the extra parameters of an endpoint: first those of the route, then those of its route group.</summary>
     public static IEnumerable<ExtraParameters> Of(IEnumerable<object> metadata) => metadata.OfType<ExtraParameters>().Reverse();
 }

@@ -4,8 +4,8 @@ using System.IO.Pipelines;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// A whole body. A small body in one piece stays in the buffer of the connection; all others are copied to a rented buffer.
-/// Dispose this after the last use of <see cref="Bytes"/>.
+/// A completely received request body. A small body in one piece stays in the buffer of the connection; all others are copied to
+/// a rented buffer. Dispose this after the last use of <see cref="Bytes"/>.
 /// </summary>
 internal struct RequestBody : IDisposable
 {
@@ -31,7 +31,9 @@ internal struct RequestBody : IDisposable
         : _rented is null ? _buffer.FirstSpan
         : _rented.AsSpan(0, (int)_buffer.Length);
 
-    /// <summary>The share of a large body, which the caller must then dispose; null for a small body.</summary>
+    /// <summary>
+    /// Transfers the memory reservation of a large body to the caller, who must dispose it; null for a small body.
+    /// </summary>
     public readonly BodyMemory.Share? KeepShare() => _large?.KeepShare();
 
     public void Dispose()

@@ -9,24 +9,33 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Receives request bodies, with a limit for each body and a limit for all bodies together.</summary>
-/// <param name="maxLargeBytes">For all bodies over <see cref="HttpLimits.SmallBodyBytes"/>. A single body may exceed it.</param>
+/// <param name="maxLargeBytes">
+/// The maximum total size of all bodies over <see cref="HttpLimits.SmallBodyBytes"/>. A body that is alone may exceed it.
+/// </param>
 /// <param name="patience">How long a slow request keeps memory that another user needs.</param>
 internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
 {
-    /// <summary>A token needs 12 bytes in the parsed document, and more as an object.</summary>
+    /// <summary>
+    /// The estimated memory for one JSON token. A token needs 12 bytes in the parsed document, and more as an object.
+    /// </summary>
     private const int TokenBytes = 32;
 
-    /// <summary>Parsed JSON up to this size is not counted. The number of connections limits it.</summary>
+    /// <summary>
+    /// The size up to which parsed JSON does not count towards the memory limit. The limit on connections bounds the total.
+    /// </summary>
     private const int SmallJsonBytes = 16 * 1024;
 
-    /// <summary>From this size on, a node with little memory keeps the parser's buffers out of the shared pool.</summary>
+    /// <summary>
+    /// The size from which a node with little memory parses a body on a separate thread, so that the parser's buffers do not stay
+    /// in the shared pool.
+    /// </summary>
     private const int UnpooledJsonBytes = 512 * 1024;
 
     private const long AmpleBytes = 64 * 1024 * 1024;
 
     private readonly BodyMemory _budget = new(maxLargeBytes, patience);
 
-    /// <summary>The most tokens of a body: as many as fit into the memory for large bodies.</summary>
+    /// <summary>The maximum number of JSON tokens in a body: as many as fit into the memory for large bodies.</summary>
     public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, maxLargeBytes / TokenBytes);
 
     /// <summary>The memory that large bodies use now.</summary>
@@ -48,7 +57,7 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
         {
             ReadResult read = await ReadNextAsync(reader);
 
-            // A client that waited for "100 Continue" has been told to send.
+            // Clear the header Expect: the first read has sent "100 Continue", so the client is sending the body now.
             request.Headers.Expect = default;
             ReadOnlySequence<byte> buffer = read.Buffer;
             if (buffer.Length > maxBytes)
@@ -71,11 +80,13 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
         }
     }
 
-    /// <summary>Parses a body. The result counts as a large body until <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Parses a body. The parsed JSON counts towards the memory for large bodies until <see cref="Release"/> is called.
+    /// </summary>
     /// <exception cref="ProblemException">The body is not JSON, has too many tokens, or exceeds the free memory.</exception>
     public ValueTask<JsonElement> ParseAsync(HttpRequest request, RequestBody body, string example, int maxTokens)
     {
-        // A token has at least one byte.
+        // Estimate the memory for parsing. A body has at most as many tokens as bytes, so a very small body needs no counting.
         long bytes = body.Bytes.Length;
         bytes += bytes * (1 + TokenBytes) <= SmallJsonBytes ? 0
             : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes, example, maxTokens);
@@ -97,8 +108,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
     public static void Release(HttpContext context) => context.Features.Get<BodyMemory.Share>()?.Dispose();
 
     /// <summary>
-    /// The parser rents buffers as large as the body, and the shared pool keeps one buffer of each size for each thread. The end
-    /// of the thread frees these buffers.
+    /// Parses a body on a new thread. The parser rents buffers as large as the body, and the shared pool keeps one buffer of each
+    /// size for each thread. These buffers are freed when the thread ends.
     /// </summary>
     private static Task<JsonElement> ParseOnOwnThreadAsync(RequestBody body, string example) => Task.Factory.StartNew(
         () => BoundedJson.Parse(body.Bytes, example), CancellationToken.None, TaskCreationOptions.LongRunning,
@@ -143,7 +154,10 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan patience)
         }
     }
 
-    /// <summary>Kestrel reports a trailer that is not UTF-8 as an invalid operation.</summary>
+    /// <summary>
+    /// Reads the next bytes of a body. Kestrel throws <see cref="InvalidOperationException"/> for a trailer that is not UTF-8;
+    /// this method turns that exception into a bad request.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private static async ValueTask<ReadResult> ReadNextAsync(PipeReader reader)
     {

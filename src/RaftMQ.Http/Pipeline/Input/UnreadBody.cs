@@ -12,7 +12,9 @@ internal static class UnreadBody
     /// <summary>The timeout for draining. Kestrel waits 5 seconds more, and then closes the connection.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Completes the response if the body is not received yet, and drains the rest of the body.</summary>
+    /// <summary>
+    /// If a part of the request body has not arrived yet, completes the response and then drains the rest of the body.
+    /// </summary>
     public static async Task DropAsync(HttpContext context)
     {
         if (context.Features.Get<IHttpRequestBodyDetectionFeature>() is not { CanHaveBody: true })
@@ -22,7 +24,8 @@ internal static class UnreadBody
 
         try
         {
-            // With the header Expect, the client has not sent the body. Reading would request the body.
+            // If the header Expect is still set, the client has not sent the body. Do not read then: a read would send "100
+            // Continue".
             PipeReader body = context.Request.BodyReader;
             if (context.Request.Headers.Expect.Count == 0 && IsReceived(body))
             {
