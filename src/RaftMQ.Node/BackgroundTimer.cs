@@ -4,8 +4,8 @@ namespace RaftMQ.Node;
 
 /// <summary>
 /// Tells a disk thread when a background tick is due (<see cref="IDiskWorker.WorkInBackground"/>). After a second without work,
-/// the thread sleeps for a second at a time, and then runs the 20 missed ticks at once. A wake-up costs more than the work of a
-/// tick.
+/// the thread sleeps for a second at a time, and then runs the 20 missed ticks at once. This saves processor time, because waking
+/// the thread costs more than the work of one tick.
 /// </summary>
 internal sealed class BackgroundTimer(long startMs)
 {
@@ -19,15 +19,17 @@ internal sealed class BackgroundTimer(long startMs)
     private int _ticksOwed;
     private volatile bool _isIdle;
 
-    /// <summary>Whether the thread sleeps long. May be read from any thread.</summary>
+    /// <summary>
+    /// Whether the thread has had no work for a second, and so wakes only once a second. May be read from any thread.
+    /// </summary>
     public bool IsIdle => _isIdle;
 
     /// <summary>How long the thread waits for work, in milliseconds.</summary>
     public int WaitMs => _ticksOwed > 0 ? 0 : _isIdle ? IdleMs : TickMs;
 
-    /// <summary>Call this after each wait.</summary>
+    /// <summary>Advances the timer. The disk thread must call this method after each wait.</summary>
     /// <param name="hasWork">Whether there is work besides the background tick.</param>
-    /// <returns>Whether a tick has passed.</returns>
+    /// <returns>Whether a background tick is due.</returns>
     public bool Update(long nowMs, bool hasWork)
     {
         if (_ticksOwed == 0 && nowMs - _lastMs >= TickMs)

@@ -1,12 +1,12 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Limits the memory of messages on their way from or to clients. Small ones are not counted, because the number of connections
-/// and channels limits them.
+/// Limits the memory of messages on their way from or to clients. Small messages are not counted, because the limits on
+/// connections and channels already bound their memory.
 /// </summary>
 public sealed class BodyBudget(long limit)
 {
-    /// <summary>The messages of a request count only if together they are larger than this.</summary>
+    /// <summary>The size up to which the messages of one request, taken together, do not count against the budget.</summary>
     public const int SmallBytes = 4 * 1024;
 
     private long _usedBytes;
@@ -20,7 +20,10 @@ public sealed class BodyBudget(long limit)
     /// <summary>How many bytes are counted for the messages of one request.</summary>
     public static long CountedBytes(long bytes) => bytes > SmallBytes ? bytes : 0;
 
-    /// <summary>Raises the reservation of one request, if the budget allows it. The only request always gets its bytes.</summary>
+    /// <summary>
+    /// Raises the reservation of one request, if the budget allows it. If no other request has a reservation, the request may
+    /// exceed the budget.
+    /// </summary>
     public bool TryRaise(long from, long to)
     {
         long sum = Interlocked.Add(ref _usedBytes, to - from);

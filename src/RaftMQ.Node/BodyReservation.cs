@@ -2,7 +2,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node;
 
-/// <summary>The part of the budget that the messages of one receive use.</summary>
+/// <summary>The part of the <see cref="BodyBudget"/> that is reserved for the messages of one receive request.</summary>
 internal sealed class BodyReservation(BodyBudget budget) : IBodyReservation
 {
     private long _bytes;
@@ -19,7 +19,10 @@ internal sealed class BodyReservation(BodyBudget budget) : IBodyReservation
         return null;
     }
 
-    /// <summary>The receive has ended. Its messages stay reserved if the client gets them.</summary>
+    /// <summary>
+    /// Called when the receive request has ended. Releases the reservation if the client gets no messages. Otherwise the bytes
+    /// stay reserved until the messages are sent.
+    /// </summary>
     public void Settle(in OperationResult result)
     {
         if (result.Messages.Count == 0)

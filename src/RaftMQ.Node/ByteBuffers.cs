@@ -3,8 +3,9 @@ using System.Buffers;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Rents buffers for network data. The shared pool keeps unused arrays for ten seconds and longer, up to 32 of each size per
-/// core. After a burst of large messages they would fill the memory of a small container, so large arrays are not pooled there.
+/// Rents buffers for network data. If the process has little memory, large arrays are not pooled. The shared pool keeps up to 32
+/// unused arrays of each size per core, for ten seconds or longer. After a burst of large messages, those arrays would fill the
+/// memory of a small container.
 /// </summary>
 public static class ByteBuffers
 {

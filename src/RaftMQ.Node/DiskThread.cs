@@ -6,7 +6,7 @@ namespace RaftMQ.Node;
 /// <summary>The thread of a disk worker. It passes all waiting work to the worker at once.</summary>
 /// <param name="isUrgent">Whether commits wait for this thread.</param>
 /// <param name="replica">Receives the replies.</param>
-/// <param name="gauge">Reads the value of <see cref="Gauge"/>, on the worker's thread.</param>
+/// <param name="gauge">Reads the worker's metric for <see cref="Gauge"/>. Runs on the worker's thread.</param>
 /// <param name="onFailure">Is called once if the worker fails. Then the thread ends.</param>
 internal sealed class DiskThread(
     string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure)
@@ -19,7 +19,10 @@ internal sealed class DiskThread(
     private volatile bool _isStopping;
     private long _gauge = gauge();
 
-    /// <summary>The worker's gauge after the last work. May be read from any thread.</summary>
+    /// <summary>
+    /// The worker's metric (the number of syncs, or the size of the data folder), as read after the last work. May be read from
+    /// any thread.
+    /// </summary>
     public long Gauge => Volatile.Read(ref _gauge);
 
     /// <summary>Starts the thread.</summary>

@@ -4,39 +4,45 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
-/// <summary>Events of the peer network. They are called from its own threads, and must not block.</summary>
+/// <summary>
+/// Receives the events of the peer network. The methods are called on the network's threads, and must not block.
+/// </summary>
 public interface IPeerEvents
 {
     /// <summary>
-    /// A member, or another node of the same cluster, has introduced itself in a handshake. Its connection may still be refused.
+    /// Called when a member, or another node of the same cluster, has introduced itself in a handshake. The connection may still
+    /// be refused.
     /// </summary>
     /// <param name="peer">Its cluster, node and incarnation.</param>
     /// <param name="address">The peer's own address as host:port, if the peer has connected to this node and sent one.</param>
     void OnPeerMet(ServerIdentity peer, string? address);
 
     /// <summary>
-    /// A node without a cluster that is no known member tried to connect and was refused. It may be added soon.
+    /// Called when a node was refused that belongs to no cluster and is not a known member. An operator may add that node soon.
     /// </summary>
     /// <param name="understands">The cluster versions that the node's program supports.</param>
     void OnStranger(NodeId node, ClusterVersions understands);
 
-    /// <summary>There is a connection to a server, in both directions.</summary>
+    /// <summary>Called when the connections to and from a server are both open.</summary>
     /// <param name="understands">The cluster versions that the server's program supports.</param>
     void OnLinkUp(ServerId server, ClusterVersions understands);
 
     /// <summary>
-    /// The connection to a server was closed, and a new one was refused or failed at once. The server is probably dead.
+    /// Called when the connection to a server has closed, and a new connection was refused or failed at once. The server is
+    /// probably dead.
     /// </summary>
     void OnLinkDown(ServerId server);
 
     /// <summary>
-    /// A server has closed its connection, and its machine refused a new one because no process listens there. So its process has
-    /// ended, unless a proxy or a firewall has done both.
+    /// Called when the process of a server has ended: the server has closed its connection, and its machine has refused a new
+    /// connection because no process listens there. A proxy or a firewall can cause the same two signs while the process is
+    /// alive.
     /// </summary>
     void OnProcessEnded(ServerId server);
 
     /// <summary>
-    /// A message from a node of the same cluster, or to or from a node without a cluster. The sender is the one of the handshake.
+    /// Called for each received message. The sender is in the same cluster as this node, or one of the two nodes has no cluster
+    /// yet. The sender is always the server that introduced itself in the handshake.
     /// </summary>
     /// <param name="cluster">The cluster of the sender when it sent the message.</param>
     void OnMessage(ClusterId cluster, PeerMessage message);
@@ -57,8 +63,8 @@ public interface IPeerNetwork : IAsyncDisposable
     void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events);
 
     /// <summary>
-    /// The node has joined a cluster, or a new replica has begun with an empty folder. Messages and handshakes use this identity
-    /// from now on.
+    /// Changes the identity that messages and handshakes use. Called when the node has joined a cluster, or when a new replica
+    /// has begun with an empty folder.
     /// </summary>
     void Identify(ServerIdentity self);
 
@@ -66,16 +72,16 @@ public interface IPeerNetwork : IAsyncDisposable
     void SetVersions(SpokenVersions versions);
 
     /// <summary>
-    /// Changes the nodes to connect to. Connections to others are closed. A new address is used for the next connection. Never
-    /// blocks.
+    /// Sets the nodes to connect to. Connections to all other nodes are closed. A changed address applies from the next
+    /// connection attempt. Never blocks.
     /// </summary>
     /// <param name="peers">All other members and their addresses as host:port. A member with an invalid address gets no
     /// connection.</param>
     void SetPeers(IReadOnlyDictionary<NodeId, string> peers);
 
     /// <summary>
-    /// Sends a message if there is a connection to the receiver, and room in it. Otherwise drops it. Messages to the same node
-    /// arrive in order. Never blocks.
+    /// Sends a message if there is a connection to the receiver and its send queue has space. Otherwise drops the message.
+    /// Messages to the same node arrive in order. Never blocks.
     /// </summary>
     /// <returns>False if the message was dropped.</returns>
     bool TrySend(PeerMessage message);

@@ -7,8 +7,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// What the broker needs from a node. <see cref="RaftNode"/> implements it; tests have an implementation without Raft. All
-/// members are thread-safe. A cancellation token means that the client has disconnected.
+/// The operations that the broker needs from a node. <see cref="RaftNode"/> implements them; tests have an implementation without
+/// Raft. All members are thread-safe. A cancelled token means that the client has disconnected.
 /// </summary>
 public interface IQueueService
 {
@@ -25,20 +25,27 @@ public interface IQueueService
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
     /// count against <see cref="NodeOptions.MaxReceivedBytes"/> until <see cref="Release"/> is called.
     /// </summary>
-    /// <param name="request">Its bytes must not change afterwards.</param>
-    /// <param name="cancellation">Drops a request that was not sent to the leader yet. Messages that a receive gets after the
-    /// cancellation return to their queue.</param>
+    /// <param name="request">The request. The caller must not change its bytes afterwards.</param>
+    /// <param name="cancellation">
+    /// Drops a request that was not sent to the leader yet. If a receive request gets messages after the cancellation, they
+    /// return to their queue.
+    /// </param>
     ValueTask<OperationResult> SubmitAsync(QueueRequest request, CancellationToken cancellation);
 
     /// <summary>Executes a request that may subscribe or cancel <paramref name="consumer"/>.</summary>
     ValueTask<OperationResult> SubmitAsync(QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation);
 
-    /// <summary>Frees the budget of received messages, after they were sent or the client has disconnected.</summary>
+    /// <summary>
+    /// Frees the memory budget that the messages of a result use. Call this method after the messages were sent, or after the
+    /// client has disconnected.
+    /// </summary>
     void Release(in OperationResult result);
 
     /// <summary>Receives the direct replies to one client, until <see cref="EndReplies"/>.</summary>
     /// <param name="name">The name of the client in <see cref="DirectReply"/>.</param>
-    /// <param name="receive">Runs on the replica thread. It must not block, and must copy what it keeps.</param>
+    /// <param name="receive">
+    /// Gets each reply, on the replica thread. It must not block, and must copy any bytes that it keeps.
+    /// </param>
     /// <returns>The routing key on the default exchange that leads to the client.</returns>
     string BeginReplies(Utf8Text name, Action<MessageContent> receive);
 
@@ -50,7 +57,7 @@ public interface IQueueService
     ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation);
 
     /// <summary>
-    /// Reads the queues as far as this node has applied the log. The read needs no leader, and is refused during recovery. The
+    /// Reads the local state of the queues, which may be stale. The read needs no leader, and is refused during recovery. The
     /// request limit does not apply, so that an overloaded node can still be observed.
     /// </summary>
     /// <inheritdoc cref="ReadAsync"/>
@@ -58,15 +65,17 @@ public interface IQueueService
 
     /// <summary>Reads messages with their payloads, and leaves them in their queue.</summary>
     /// <param name="find">Runs on the replica thread. It must be fast, change nothing, and select a few MiB at most.</param>
-    /// <param name="isLocal">Whether the state of this node is enough. Otherwise the read is linearizable.</param>
+    /// <param name="isLocal">
+    /// Whether the local state, which may be stale, is good enough. If false, the read is linearizable.
+    /// </param>
     ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
 
     /// <summary>
-    /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step is
-    /// committed, at the latest at the request timeout. This leader or a later one completes the other steps.
+    /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step of
+    /// the change is committed, or at the request timeout. The current leader, or a later leader, completes the remaining steps.
     /// </summary>
-    /// <param name="change">Addresses are host:port.</param>
+    /// <param name="change">The change. Its addresses have the form host:port.</param>
     /// <param name="cancellation">Drops a change that was not proposed yet.</param>
     ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation);
 

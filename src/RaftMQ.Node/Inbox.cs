@@ -1,8 +1,8 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// The queue in front of a dedicated thread, its owner. The owner takes all items at once. It does not use the thread pool, whose
-/// delays under load would cause elections (measured: 964 ms instead of 0.2 ms).
+/// The input queue of a dedicated thread, called the owner. The owner takes all waiting items at once. The thread pool is not
+/// used, because its delays under load would cause elections (measured: 964 ms instead of 0.2 ms).
 /// </summary>
 /// <param name="isUrgent">Whether the owner spins briefly before it sleeps. Meant for threads on which every commit
 /// depends.</param>
@@ -14,7 +14,10 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// </summary>
     private const int YieldsBeforeSleep = 20;
 
-    /// <summary>Items that are further apart, like heartbeats, are no load.</summary>
+    /// <summary>
+    /// The longest gap between items at which the owner counts as busy. Items that are further apart, such as heartbeats, do not
+    /// make the owner spin.
+    /// </summary>
     private const int BusyGapMs = 10;
 
     private readonly Lock _gate = new();
@@ -29,7 +32,7 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <summary>The number of waiting items. It may change at any time.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>The bytes of the waiting items, and of those that the owner took last.</summary>
+    /// <summary>The total size of the waiting items and of the items that the owner has taken last.</summary>
     public long Bytes => Volatile.Read(ref _waitingBytes) + Volatile.Read(ref _takenBytes);
 
     /// <summary>Adds an item. It blocks only while the owner swaps two queues.</summary>
@@ -56,8 +59,8 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <summary>Ends the wait of the owner.</summary>
     public void Wake() => _arrived.Set();
 
-    /// <summary>Takes all items. If there is none, waits for the first one.</summary>
-    /// <param name="taken">An empty queue. It is exchanged for the one with the items.</param>
+    /// <summary>Takes all waiting items. If the inbox is empty, waits for the first item.</summary>
+    /// <param name="taken">An empty queue. On return, the variable refers to a queue with the items.</param>
     /// <param name="timeoutMs">The longest time to wait in milliseconds; 0 to return at once.</param>
     public void Take(ref Queue<T> taken, int timeoutMs)
     {

@@ -9,7 +9,8 @@ public enum NodeEndReason
     Stopped,
 
     /// <summary>
-    /// The data folder cannot be used: locked, damaged, foreign. A person has to look; starting again does not help.
+    /// The data folder cannot be used: it is locked or damaged, or belongs to another node or cluster. An operator must fix the
+    /// cause; a restart does not help.
     /// </summary>
     DataRefused,
 
@@ -19,19 +20,20 @@ public enum NodeEndReason
     /// <summary>An internal error: an invariant did not hold.</summary>
     InternalError,
 
-    /// <summary>Applying a committed entry has thrown. <see cref="NodeEnd.FailedEntry"/> says which.</summary>
+    /// <summary>Applying a committed entry threw an exception. <see cref="NodeEnd.FailedEntry"/> names the entry.</summary>
     EntryFailed,
 }
 
-/// <summary>The end of a node.</summary>
+/// <summary>Describes why a node has ended.</summary>
 /// <param name="Message">One line for a person: what happened, why, what to do.</param>
 public sealed record NodeEnd(NodeEndReason Reason, string Message)
 {
-    /// <summary>The failure with <see cref="NodeEndReason.EntryFailed"/>, otherwise null.</summary>
+    /// <summary>The exception if the reason is <see cref="NodeEndReason.EntryFailed"/>; otherwise null.</summary>
     public EntryFailedException? FailedEntry { get; init; }
 
     /// <summary>
-    /// The end of a node whose user may not use its data folder or a file in it, for example after one start as root.
+    /// Describes a node that ends because its operating system user may not access the data folder or a file in it. This happens,
+    /// for example, after the node was once started as root.
     /// </summary>
     /// <param name="denied">The refused access.</param>
     public static NodeEnd AccessDenied(string folder, UnauthorizedAccessException denied)

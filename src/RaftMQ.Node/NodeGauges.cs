@@ -3,7 +3,7 @@ using RaftMQ.Replica;
 
 namespace RaftMQ.Node;
 
-/// <summary>How much of the limits of queues and node is in use.</summary>
+/// <summary>The current use of the resources that have a limit, in the queues and in the node.</summary>
 /// <param name="Queues">The number of queues.</param>
 /// <param name="Bytes">The bytes of all messages.</param>
 /// <param name="RequestKeys">The number of remembered request keys.</param>
@@ -25,7 +25,7 @@ public readonly record struct NodeGauges(
     }
 }
 
-/// <summary>Figures of the disk threads.</summary>
+/// <summary>The metrics of the two disk threads.</summary>
 /// <param name="Syncs">How often the log was synced.</param>
 /// <param name="FolderBytes">The size of the data folder.</param>
 internal readonly record struct DiskGauges(long Syncs, long FolderBytes);

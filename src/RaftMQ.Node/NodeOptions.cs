@@ -23,34 +23,39 @@ public sealed record NodeOptions
     /// </summary>
     public ClusterId Joins { get; init; }
 
-    /// <summary>The settings of the replica and of Raft. <see cref="ForReplica"/> shows the few that the node sets.</summary>
+    /// <summary>The settings of the replica and of Raft. The node overrides a few of them in <see cref="ForReplica"/>.</summary>
     public ReplicaOptions Replica { get; init; } = ReplicaOptions.Default;
 
-    /// <summary>The sizes of the log.</summary>
+    /// <summary>The size settings of the write-ahead log.</summary>
     public WalOptions Wal { get; init; } = new();
 
     /// <summary>Whether a damaged data folder is set aside and filled again by the other nodes. If not, the node ends.</summary>
     public bool AutomaticRepair { get; init; } = true;
 
-    /// <summary>The pause after all files were checked for damage.</summary>
+    /// <summary>The pause between two scrubs. A scrub checks all files for damage.</summary>
     public int ScrubPauseMs { get; init; } = 3_600_000;
 
-    /// <summary>The most requests in flight on this node.</summary>
+    /// <summary>The maximum number of requests in flight on this node.</summary>
     public int MaxRequests { get; init; } = 16_384;
 
-    /// <summary>The most bytes of requests in flight on this node.</summary>
+    /// <summary>The maximum total size of the requests in flight on this node.</summary>
     public long MaxRequestBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The most bytes of large messages that are on their way to the clients of this node.</summary>
+    /// <summary>The maximum total size of the large messages that are on their way to the clients of this node.</summary>
     public long MaxReceivedBytes { get; init; } = 64L * 1024 * 1024;
 
-    /// <summary>The largest size of the data folder; null for the whole disk.</summary>
+    /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
 
-    /// <summary><see cref="ReplicaOptions.MemoryBudgetBytes"/> for reports, where null means no limit.</summary>
+    /// <summary>
+    /// The value of <see cref="ReplicaOptions.MemoryBudgetBytes"/> for use in reports; null if there is no limit.
+    /// </summary>
     public long? MemoryBudgetBytes => Replica.MemoryBudgetBytes == long.MaxValue ? null : Replica.MemoryBudgetBytes;
 
-    /// <summary>Adds the members, new random numbers, and what follows from the tick and from the sizes of the log.</summary>
+    /// <summary>
+    /// Returns the complete settings for a new replica. Adds the members, new random values, and the settings that depend on the
+    /// tick length or on the size settings of the log.
+    /// </summary>
     internal ReplicaOptions ForReplica() => Replica with
     {
         Members = Members,

@@ -6,7 +6,7 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
-/// <summary>The state of a node.</summary>
+/// <summary>The phase of a node's life cycle.</summary>
 public enum NodePhase
 {
     /// <summary>The node is reading its data folder, or is not started yet.</summary>
@@ -37,14 +37,16 @@ public enum NodePhase
     Stopped,
 }
 
-/// <summary>What a leader knows of another member.</summary>
+/// <summary>The replication progress of another member, as the leader knows it.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="MatchIndex">The last entry that is known to be durable on the member.</param>
-/// <param name="SnapshotBytes">How many bytes of a snapshot the member has received; null if it receives none.</param>
+/// <param name="SnapshotBytes">How many bytes of a snapshot the member has received; null if no snapshot is being sent.</param>
 /// <param name="SilentMs">How long the member has not replied, in steps of 100 ms; null if that is less than an election
 /// timeout.</param>
 /// <param name="AcceptsPublishes">Whether the member has space for publishes. True until its first reply.</param>
-/// <param name="HasOlderCopy">Whether the member takes no part, because its data folder is an older copy.</param>
+/// <param name="HasOlderCopy">
+/// Whether the member's data folder is an older copy. Such a member takes no part in the cluster.
+/// </param>
 public readonly record struct FollowerProgress(
     NodeId Node, LogIndex MatchIndex, long? SnapshotBytes, long? SilentMs, bool AcceptsPublishes, bool HasOlderCopy = false);
 
@@ -89,7 +91,10 @@ public sealed record NodeStatus
     /// </summary>
     public bool IsCaughtUp { get; init; }
 
-    /// <summary>The latest period in which the node may serve connections. The node is cut off if the period has ended.</summary>
+    /// <summary>
+    /// The latest period in which the node may serve client connections. If this period has ended, the node is cut off from the
+    /// cluster.
+    /// </summary>
     public ServingPeriod? Serving { get; init; }
 
     /// <summary>
@@ -98,7 +103,8 @@ public sealed record NodeStatus
     public long? CaughtUpAtMs { get; init; }
 
     /// <summary>
-    /// Add <see cref="Environment.TickCount64"/> to estimate the log time now. Null unless <see cref="IsCaughtUp"/>.
+    /// The difference between the log time and <see cref="Environment.TickCount64"/>. The sum of this value and the current tick
+    /// count estimates the current log time. Null unless <see cref="IsCaughtUp"/> is true.
     /// </summary>
     public long? LogTimeOffsetMs { get; init; }
 
@@ -111,7 +117,10 @@ public sealed record NodeStatus
     /// <summary>The configuration in force; null before the node belongs to a cluster.</summary>
     public Membership? Membership { get; init; }
 
-    /// <summary>Voters that came back without data, if the others are too few to elect a leader; otherwise empty.</summary>
+    /// <summary>
+    /// The voters that came back with an empty data folder. The list is filled only if the remaining voters are too few to elect
+    /// a leader.
+    /// </summary>
     public IReadOnlyList<NodeId> LostFolders { get; init; } = [];
 
     /// <summary>Whether <see cref="Membership"/> is committed. Until then another leader may revert it.</summary>
@@ -134,7 +143,8 @@ public sealed record NodeStatus
     public bool AcceptsPublishes { get; init; } = true;
 
     /// <summary>
-    /// Whether the leader refuses publishes, because disks or its memory are full. Followers learn this a little later.
+    /// Whether the leader refuses publishes, because disks in the cluster are full or the leader's memory is full. Followers
+    /// learn this a little later than the leader.
     /// </summary>
     public bool IsClusterFull { get; init; }
 
@@ -159,6 +169,8 @@ public sealed record NodeStatus
     /// <summary>On a leader: the progress of all other members, including learners.</summary>
     public IReadOnlyList<FollowerProgress> Followers { get; init; } = [];
 
-    /// <summary>The configured members that this node cannot reach, while it has no data.</summary>
+    /// <summary>
+    /// The configured members that this node cannot reach. The list is filled only while this node has no data.
+    /// </summary>
     public IReadOnlyList<NodeId> WaitingFor { get; init; } = [];
 }

@@ -6,12 +6,12 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Asks other nodes for what only they know, and replies to their questions. Needs a link, but no leader. There are no retries.
-/// Thread-safe.
+/// Asks other nodes for their local information, such as disk use or connections, and replies to their questions. A question
+/// needs a link to the other node, but no leader. There are no retries. Thread-safe.
 /// </summary>
 public sealed class PeerInquiries
 {
-    /// <summary>The most questions that are handled at a time. Further questions are dropped.</summary>
+    /// <summary>The maximum number of questions that are handled at a time. Further questions are dropped.</summary>
     private const int MaxResponses = 256;
 
     private readonly IPeerNetwork _network;
@@ -20,7 +20,10 @@ public sealed class PeerInquiries
     private readonly ConcurrentDictionary<NodeId, ServerId> _linked = [];
     private readonly ConcurrentDictionary<(ServerId, ulong), TaskCompletionSource<ReadOnlyMemory<byte>>> _waiting = [];
 
-    /// <summary>Starts at random, so that no reply to a previous process matches.</summary>
+    /// <summary>
+    /// The id of the last question. It starts at a random value, so that a late reply to an earlier process of this node matches
+    /// no question.
+    /// </summary>
     private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
     private int _responding;
 

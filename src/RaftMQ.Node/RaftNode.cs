@@ -19,15 +19,20 @@ using RaftMQ.Storage.Transfer;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// One node of a cluster, with threads of its own. It passes the requests of clients to the replica, and limits how many are in
-/// flight. Every request gets a result, also if there is no replica yet or any more. All members are thread-safe.
+/// One node of a cluster, with its own threads. The node passes client requests to the replica, and limits how many are in
+/// flight. Every request gets a result, even before the replica has started or after it has ended. All members are thread-safe.
 /// </summary>
 public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 {
-    /// <summary>The most inputs that wait for the replica. More messages of peers are dropped.</summary>
+    /// <summary>
+    /// The maximum number of inputs that wait for the replica. At this limit, further messages from peers are dropped.
+    /// </summary>
     private const int MaxWaitingInputs = 131_072;
 
-    /// <summary>Reads name no virtual host, so they count as one more virtual host.</summary>
+    /// <summary>
+    /// The key under which reads count in the request limits. Reads have no virtual host, so together they count as one extra
+    /// virtual host.
+    /// </summary>
     private const long Reads = -1;
 
     private readonly NodeOptions _options;
@@ -40,7 +45,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly BodyBudget _popped;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
 
-    /// <summary>The requests in flight of each virtual host. Its lock also guards the totals.</summary>
+    /// <summary>
+    /// The requests in flight, by virtual host. The lock on this dictionary also guards the totals of all virtual hosts.
+    /// </summary>
     private readonly Dictionary<long, (int Count, long Bytes)> _ofHosts = [];
     private readonly Lock _gate = new();
     private int _count;
@@ -72,7 +79,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     /// <inheritdoc/>
     public (int Count, long Bytes) RequestsUnderWay => (Volatile.Read(ref _count), Volatile.Read(ref _bytes));
 
-    /// <summary>Ends when the node has ended, by request or by itself.</summary>
+    /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
 
     /// <summary>Starts the replica thread, which recovers the data folder. Call it once, and not after a stop.</summary>
@@ -183,7 +190,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <summary>Stops the node. Requests in flight still get their results. It takes about three seconds at most.</summary>
-    /// <param name="handOver">Whether a leader first hands leadership over.</param>
+    /// <param name="handOver">Whether a leader first transfers its leadership to another node.</param>
     public async Task StopAsync(bool handOver)
     {
         if (Interlocked.Exchange(ref _stopRequested, 1) == 0)
@@ -230,7 +237,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             return;
         }
 
-        // The other nodes together may send more than fits into memory. They resend dropped batches. A single batch always fits.
+        // Drop batches above the limit, because the other nodes together may send more than fits into memory. The senders retry
+        // dropped batches. A batch is always accepted if no other batch waits.
         int bytes = message is BatchMessage batch ? batch.Entry.Length : 0;
         long waiting = _inbox.Bytes;
         bool fits = bytes == 0 || waiting == 0 || waiting + bytes <= _options.MaxRequestBytes;
@@ -247,7 +255,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     {
         long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
 
-        // A request above the limit is accepted if it is the only one. It must not take the part that is kept for others.
+        // Cap the counted size. So a request that is larger than the limit is accepted if it is the only request, and it does not
+        // use the part of the limit that is kept for other virtual hosts.
         bytes = (int)Math.Min(bytes, SharedLimit.ShareOf(_options.MaxRequestBytes, 0));
         NodeLimit exceeded = Enter(host, bytes);
         try
@@ -286,7 +295,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         return source.WaitAsync(cancellation);
     }
 
-    /// <summary>The node has ended. Refuses the requests that no replica has handled.</summary>
+    /// <summary>Marks the node as ended, and refuses the requests that no replica has handled.</summary>
     private void End(NodeEnd end)
     {
         lock (_gate)
@@ -309,7 +318,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _completion.SetResult(end);
     }
 
-    /// <summary>Counts a request, also if it must be refused.</summary>
+    /// <summary>Counts a request as in flight, even if the request exceeds a limit and must be refused.</summary>
     /// <returns>The limit that the request exceeds, if any.</returns>
     private NodeLimit Enter(long host, int bytes)
     {
@@ -338,8 +347,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <summary>
-    /// While the log is read, nothing handles requests or deadlines. So a request waits here, as long as it would wait for a
-    /// leader.
+    /// Waits for the end of the recovery, and then posts the request. While the log is read, no replica handles requests or their
+    /// deadlines. The timeout is the same as for a request that waits for a leader.
     /// </summary>
     private async ValueTask<TResult> PostAfterRecoveryAsync<TResult>(
         PendingRequest<TResult> request, CancellationToken cancellation)
@@ -355,7 +364,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         return request.Result;
     }
 
-    /// <summary>Posts an input unless the node has ended: then no replica would complete the request.</summary>
+    /// <summary>
+    /// Posts an input. Returns false if the node has ended, because no replica would complete the request then.
+    /// </summary>
     private bool TryPost(ReplicaInput input)
     {
         lock (_gate)

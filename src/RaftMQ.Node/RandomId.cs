@@ -6,7 +6,7 @@ namespace RaftMQ.Node;
 /// <summary>Random identifiers, for example of an incarnation.</summary>
 internal static class RandomId
 {
-    /// <summary>64 random bits, never 0, which means "not set".</summary>
+    /// <summary>Returns 64 random bits. The result is never 0, because 0 means "not set".</summary>
     public static ulong Draw()
     {
         Span<byte> bytes = stackalloc byte[sizeof(ulong)];

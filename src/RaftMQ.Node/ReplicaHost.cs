@@ -17,8 +17,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Hosts one replica, from the opened data folder to its end. It steps the replica on the calling thread, gives it the time, and
-/// connects it to the disk, the network and the clients.
+/// Hosts one replica, from opening the data folder until the replica ends. The host runs the replica's steps on the calling
+/// thread, supplies the time, and connects the replica to the disk, the network and the clients.
 /// </summary>
 internal sealed class ReplicaHost : IReplicaPorts
 {
@@ -40,7 +40,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     private IReadOnlyDictionary<NodeId, string>? _peers;
     private SpokenVersions _versions;
 
-    /// <summary>Opens the data folder and recovers what it holds.</summary>
+    /// <summary>Opens the data folder, and recovers the replica's state from it.</summary>
     /// <param name="files">The data folder, locked by the caller.</param>
     /// <param name="replies">The clients that wait for direct replies, by name.</param>
     public ReplicaHost(
@@ -146,7 +146,8 @@ internal sealed class ReplicaHost : IReplicaPorts
         }
         finally
         {
-            // Unhandled requests are served by the next replica, or refused when the node ends.
+            // Put the unhandled inputs back. The next replica serves the requests among them, or the node refuses them when it
+            // ends.
             foreach (ReplicaInput input in inputs)
             {
                 _inbox.Post(input);
@@ -230,7 +231,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         }
     }
 
-    /// <summary>The clock of the replica. It also runs while the process is paused.</summary>
+    /// <summary>The replica's monotonic clock, in milliseconds. The clock keeps running while the process is paused.</summary>
     public static long MonotonicMs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000);
 
     private static long WallMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

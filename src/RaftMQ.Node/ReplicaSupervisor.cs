@@ -21,7 +21,8 @@ internal sealed class ReplicaSupervisor(
     IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
 {
     /// <summary>
-    /// How many times in a row a folder is set aside before the node has become a member again. More would hide a broken disk.
+    /// The maximum number of times in a row that a damaged folder is set aside, without the node becoming a member in between.
+    /// More repairs would hide a broken disk.
     /// </summary>
     private const int MaxRepairsInARow = 3;
 
@@ -29,7 +30,7 @@ internal sealed class ReplicaSupervisor(
     private int _repairs;
     private bool _networkStarted;
 
-    /// <summary>Returns why the node ends. Never throws.</summary>
+    /// <summary>Runs replicas until the node ends, and returns the reason for the end. Never throws.</summary>
     public NodeEnd Run()
     {
         try
@@ -74,7 +75,7 @@ internal sealed class ReplicaSupervisor(
         NodeEnd? end;
         while ((end = RunOnce()) is null)
         {
-            // The next replica does not know the consumers of this one.
+            // Close the client connections, because the next replica does not know their consumers.
             status.EndServing();
             KeepRequestsOnly();
         }
@@ -112,8 +113,8 @@ internal sealed class ReplicaSupervisor(
         _repairs = status.Current.Phase == NodePhase.Member ? 1 : _repairs + 1;
         if (status.Current.Membership is { } members)
         {
-            // The configuration file may be older than the membership. The current members are the ones that can admit this node
-            // again.
+            // Use the current membership instead of the configuration file, which may be older. Only the current members can
+            // admit this node again.
             _options = _options with
             {
                 Members =
@@ -151,7 +152,10 @@ internal sealed class ReplicaSupervisor(
         }
     }
 
-    /// <summary>Drops replies of the disk and messages of peers: they were for the previous replica.</summary>
+    /// <summary>
+    /// Keeps only the clients' inputs in the inbox. Disk results and peer messages are dropped, because they were meant for the
+    /// previous replica.
+    /// </summary>
     private void KeepRequestsOnly()
     {
         var left = new Queue<ReplicaInput>();

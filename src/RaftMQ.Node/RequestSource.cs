@@ -5,19 +5,24 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node;
 
-/// <summary>The task of a request. The replica's thread completes it, and the thread pool continues.</summary>
+/// <summary>
+/// The source of the task that a client awaits for a request. The replica's thread completes the task, and the continuation runs
+/// on the thread pool.
+/// </summary>
 internal abstract class RequestSource
 {
     private PublishTimes _times;
 
-    /// <summary>When the request has passed each stage, if it is a measured publish.</summary>
+    /// <summary>
+    /// The times at which a publish has passed each stage. Not set for other requests, or if nothing is measured.
+    /// </summary>
     public ref PublishTimes Times => ref _times;
 
-    /// <summary>The request has ended.</summary>
+    /// <summary>Completes the task. Called when the request has its result.</summary>
     public abstract void Complete();
 }
 
-/// <summary>The task of a request with a result.</summary>
+/// <summary>The source of the task that returns the result of a request.</summary>
 internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<TResult>
 {
     private readonly PendingRequest<TResult> _request;
@@ -34,8 +39,10 @@ internal sealed class RequestSource<TResult> : RequestSource, IValueTaskSource<T
         Times = StageTimer.OnArrived(request);
     }
 
-    /// <summary>Ends with the result. Call it once, after the request was posted.</summary>
-    /// <param name="cancellation">The client has disconnected. The replica still gives a result.</param>
+    /// <summary>Returns a task for the result. Call this method once, after the request was posted.</summary>
+    /// <param name="cancellation">
+    /// Cancelled when the client disconnects. The task still completes with a result from the replica.
+    /// </param>
     public ValueTask<TResult> WaitAsync(CancellationToken cancellation)
     {
         _registration = cancellation.UnsafeRegister(static source => ((RequestSource<TResult>)source!).Cancel(), this);

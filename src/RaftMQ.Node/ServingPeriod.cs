@@ -1,13 +1,16 @@
 namespace RaftMQ.Node;
 
 /// <summary>
-/// A time in which leaders have confirmed without a gap that they hear this node. A connection belongs to one period and must be
-/// closed when that period ends, because the cluster may then give its consumers away (docs/decisions/0031). All public members
-/// may be used by any thread.
+/// A period in which this node may serve client connections. The period lasts as long as leaders keep confirming that they hear
+/// this node. A connection belongs to one period and must be closed when that period ends, because the cluster may then give the
+/// connection's messages to other consumers (docs/decisions/0031). All public members are thread-safe.
 /// </summary>
 public sealed class ServingPeriod
 {
-    /// <summary>Timers use a coarser clock. They must not fire before the end.</summary>
+    /// <summary>
+    /// The time that is added to the timer, so that the timer never fires before the period ends. Timers use a coarser clock than
+    /// the replica.
+    /// </summary>
     private const int TimerMarginMs = 20;
 
     // Never disposed: its timer ends by itself, and connections may still use its token.
@@ -16,7 +19,8 @@ public sealed class ServingPeriod
     private long _untilMs = long.MaxValue;
 
     /// <summary>
-    /// Reads the clock, so the value is right at once after a pause of the process. Once true, the value stays true.
+    /// Whether the period has ended. The property reads the clock, so it is correct even right after the process was paused. Once
+    /// true, the value stays true.
     /// </summary>
     public bool HasEnded
     {
@@ -34,13 +38,18 @@ public sealed class ServingPeriod
     /// <summary>Is cancelled when the period has ended.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Completes when a leader confirms the node after the end of this period.</summary>
+    /// <summary>
+    /// Completes with the next period, when a leader confirms contact with this node again after this period has ended.
+    /// </summary>
     public Task<ServingPeriod> Next => _next.Task;
 
     /// <summary>Ends the period now. The connections are closed by other threads.</summary>
     public void End() => _ = _ended.CancelAsync();
 
-    /// <summary>Extends the period to the replica's limit. Only the replica thread calls this.</summary>
+    /// <summary>
+    /// Sets the end of the period to <paramref name="untilMs"/>. If this period has ended already and that time is in the future,
+    /// starts the next period. Only the replica thread calls this method.
+    /// </summary>
     /// <param name="untilMs">See <see cref="Replica.QueueReplica.ServesUntilMs"/>.</param>
     /// <returns>This period, or the next one.</returns>
     internal ServingPeriod Continue(long untilMs)

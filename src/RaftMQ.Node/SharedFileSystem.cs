@@ -3,8 +3,8 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// A data folder that two threads use at the same time. Changes of its files and of their lengths happen one at a time. Reading,
-/// syncing and overwriting do not wait for them.
+/// A data folder that two threads use at the same time. A lock serializes the operations that create, open, rename, delete or
+/// grow a file. Reading, syncing and overwriting do not take the lock.
 /// </summary>
 internal sealed class SharedFileSystem(IFileSystem files) : IFileSystem
 {

@@ -5,15 +5,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// Reports the progress of a long start once a second: first of reading the log, then of applying its committed entries again. A
-/// start that takes less than a second is not reported.
+/// Reports the progress of a long start once a second. A start has two phases: reading the log, and then replaying its committed
+/// entries. A start that takes less than a second is not reported.
 /// </summary>
 public sealed class StartProgress(TimeProvider time, Action<string> say)
 {
-    /// <summary>The beginning of a line about reading.</summary>
+    /// <summary>The prefix of the progress lines while the log is read.</summary>
     public const string Reading = "reading the log: ";
 
-    /// <summary>The beginning of a line about applying.</summary>
+    /// <summary>The prefix of the progress lines while the log is replayed.</summary>
     public const string Replaying = "replaying the log: ";
 
     private const double BytesPerMebibyte = 1024 * 1024;
@@ -30,7 +30,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
     /// <summary>Whether entries that were in the log at the start still have to be applied.</summary>
     public bool IsReplaying => _counted < _last;
 
-    /// <summary>A part of the log was read.</summary>
+    /// <summary>Called after a part of the log was read.</summary>
     public void OnRead(RecoveryProgress progress)
     {
         if (IsDue(out double seconds))
@@ -41,13 +41,13 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
         }
     }
 
-    /// <summary>The whole log was read.</summary>
+    /// <summary>Called after the whole log was read.</summary>
     /// <param name="restored">The last entry of the snapshot from which the state was restored.</param>
     /// <param name="last">The last entry of the log.</param>
     public void OnRecovered(LogIndex restored, LogIndex last) => (_counted, _last) = (restored.Value, last.Value);
 
-    /// <summary>An entry was applied.</summary>
-    /// <param name="last">The last entry of the log now. Truncated entries are not applied.</param>
+    /// <summary>Called with the index up to which the log is applied now.</summary>
+    /// <param name="last">The current last entry of the log. It may be lower than at the start, if the log was truncated.</param>
     public void OnApplied(LogIndex applied, LogIndex last)
     {
         _last = Math.Min(_last, last.Value);
@@ -59,7 +59,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
         _counted = applied.Value;
         if (!_hasBegun)
         {
-            // Before the first entry the node only waited for a leader.
+            // Measure the speed from the first applied entry. Until then, the node only waited for a leader.
             (_begin, _first, _hasBegun) = (time.GetTimestamp(), applied.Value, true);
         }
         else if (IsReplaying && IsDue(out double seconds))

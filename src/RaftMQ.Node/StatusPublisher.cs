@@ -4,10 +4,12 @@ using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
-/// <summary>Publishes a new <see cref="NodeStatus"/> after each turn that has changed it.</summary>
+/// <summary>Publishes a new <see cref="NodeStatus"/> after each turn of the replica's loop that has changed the status.</summary>
 internal sealed class StatusPublisher(NodeId node)
 {
-    /// <summary>Smaller changes of the memory in use are not published.</summary>
+    /// <summary>
+    /// The granularity of the memory gauge. A change of the memory in use within one step does not cause a new status.
+    /// </summary>
     private const long GaugeStepBytes = 1024 * 1024;
 
     /// <summary>The precision of <see cref="FollowerProgress.SilentMs"/>.</summary>
@@ -20,10 +22,10 @@ internal sealed class StatusPublisher(NodeId node)
         Serving = new ServingPeriod(),
     };
 
-    /// <summary>May be read from any thread.</summary>
+    /// <summary>The latest status. May be read from any thread.</summary>
     public NodeStatus Current => Volatile.Read(ref _status);
 
-    /// <summary>Completes after the first turn of a replica, or when the node has ended without one.</summary>
+    /// <summary>Completes after the first turn of a replica, or when the node has ended before any turn.</summary>
     public Task Recovered => _recovered.Task;
 
     /// <summary>Closes the connections of the current serving period.</summary>

@@ -216,7 +216,7 @@ public sealed class PeerNetwork : IPeerNetwork
             links.Add(node, link);
         }
 
-        // Set before connecting, because the handshake looks up the peer's link here.
+        // Set the links before connecting, because the handshake looks up the peer's link in the context.
         context.Links = links;
         _loops.RemoveAll(loop => loop.IsCompleted);
         _loops.AddRange(added.Select(link => Task.Run(() => LogInternalErrorAsync(new Dialler(context, link).RunAsync()))));

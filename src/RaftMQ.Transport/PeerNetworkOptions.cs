@@ -8,8 +8,8 @@ namespace RaftMQ.Transport;
 public sealed record PeerNetworkOptions
 {
     /// <summary>
-    /// The initial peers and their addresses (host:port), without this node. At most <see cref="Membership.MaxMembers"/> minus
-    /// one.
+    /// The initial peers and their addresses (host:port), without this node. The number of peers must be less than
+    /// <see cref="Membership.MaxMembers"/>.
     /// </summary>
     public required IReadOnlyDictionary<NodeId, string> Peers { get; init; }
 
@@ -25,7 +25,7 @@ public sealed record PeerNetworkOptions
     public IPEndPoint? Listen { get; init; }
 
     /// <summary>
-    /// The largest frame in bytes, from 1 KiB to 1 GiB. The default is the largest log entry plus 64 KiB of overhead.
+    /// The maximum size of a frame in bytes, from 1 KiB to 1 GiB. The default is the largest log entry plus 64 KiB of overhead.
     /// </summary>
     public int MaxFrameBytes { get; init; } = LogEntry.MaxPayloadBytes + (64 * 1024);
 
@@ -36,8 +36,8 @@ public sealed record PeerNetworkOptions
     public long MaxQueuedBytes { get; init; } = 64L * 1024 * 1024;
 
     /// <summary>
-    /// The largest number of accepted connections that have not completed the handshake. At the limit, a new connection evicts
-    /// the oldest. Default 64.
+    /// The maximum number of accepted connections that have not completed the handshake. At the limit, a new connection evicts
+    /// the oldest connection. Default 64.
     /// </summary>
     public int MaxHalfOpenConnections { get; init; } = 64;
 

@@ -1,10 +1,10 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Rate limit for log lines that other machines cause, so that they cannot fill the disk. The next line says how many lines were
-/// suppressed.
+/// A rate limit for log lines that other machines cause, so that those machines cannot fill the disk. The next line that is
+/// written says how many lines were suppressed.
 /// </summary>
-/// <param name="linesPerWindow">The most lines in one window.</param>
+/// <param name="linesPerWindow">The maximum number of lines in one time window.</param>
 public sealed class LogLimiter(int linesPerWindow, TimeSpan window, TimeProvider clock)
 {
     private readonly Lock _gate = new();

@@ -9,8 +9,8 @@ public static class RemoteNetwork
     private const int IPv6NetworkBytes = 8;
 
     /// <summary>
-    /// An IPv4 address itself, or the first 64 bits of an IPv6 address. One machine can choose among all addresses of such a
-    /// network.
+    /// Returns the address under which a connection is counted: an IPv4 address unchanged, or the first 64 bits of an IPv6
+    /// address. One machine can use any address of an IPv6 /64 network.
     /// </summary>
     public static IPAddress Of(IPAddress address)
     {

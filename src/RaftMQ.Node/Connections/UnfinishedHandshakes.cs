@@ -1,15 +1,16 @@
 namespace RaftMQ.Node.Connections;
 
 /// <summary>
-/// Limits the connections of a port that have not completed their first step: the first bytes, a handshake or a login. A
-/// connection over the limit evicts the oldest, so silent strangers cannot keep clients out. All members are thread-safe.
+/// Limits the number of connections on a port that have not completed their first step (sending the first bytes, a handshake or a
+/// login). At the limit, a new connection evicts the oldest connection. So connections that stay silent cannot keep real clients
+/// out. All members are thread-safe.
 /// </summary>
 /// <param name="max">Returns the current limit.</param>
 public sealed class UnfinishedHandshakes(Func<int> max)
 {
     private readonly LinkedList<Action> _oldestFirst = [];
 
-    /// <summary>Counts a connection until the result is disposed.</summary>
+    /// <summary>Counts a connection until the returned entry is disposed.</summary>
     /// <param name="close">Closes the connection when it is evicted.</param>
     public Entry Add(Action close)
     {

@@ -1,7 +1,7 @@
 namespace RaftMQ.Node.Telemetry;
 
-/// <summary>Remembers when an index of the log, such as the commit index, has moved.</summary>
-/// <param name="capacity">How many moves it remembers.</param>
+/// <summary>Remembers the times at which an index of the log, such as the commit index, has changed.</summary>
+/// <param name="capacity">The number of changes to remember.</param>
 internal sealed class IndexTimes(int capacity)
 {
     private readonly (ulong Index, long Time)[] _moves = new (ulong, long)[capacity];
@@ -10,8 +10,7 @@ internal sealed class IndexTimes(int capacity)
     /// <summary>The current index.</summary>
     public ulong Last { get; private set; }
 
-    /// <summary>The index has moved. It falls if the log is truncated.</summary>
-    /// <param name="index">The new index.</param>
+    /// <summary>Records a new value of the index. The value falls if the log is truncated.</summary>
     /// <param name="time">When the index moved; 0 if that is unknown.</param>
     public void Record(ulong index, long time)
     {
@@ -20,7 +19,8 @@ internal sealed class IndexTimes(int capacity)
     }
 
     /// <summary>
-    /// When the index reached an entry; 0 if it has not. If that move is forgotten, the time of the oldest known move.
+    /// The time at which the index reached an entry; 0 if the index is still lower. If that change is too old to be remembered,
+    /// returns the time of the oldest remembered change.
     /// </summary>
     public long TimeOf(ulong entry)
     {

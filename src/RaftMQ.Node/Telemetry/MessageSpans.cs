@@ -22,7 +22,7 @@ public static class MessageSpans
     private static readonly SpanBudget _publishes = new(TimeProvider.System);
     private static readonly SpanBudget _deliveries = new(TimeProvider.System);
 
-    /// <summary>A message is on its way to a client.</summary>
+    /// <summary>Records the span for a message that is sent to a client.</summary>
     /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDelivery(QueueName queue, in MessageContent content, string protocol)
     {
@@ -35,7 +35,7 @@ public static class MessageSpans
         span?.SetTag(Signals.Protocol, protocol);
     }
 
-    /// <summary>The messages of a receive are on their way to a client.</summary>
+    /// <summary>Records a span for each message that a receive request returns to a client.</summary>
     /// <param name="protocol">The protocol of the client.</param>
     public static void RecordDeliveries(QueueName queue, IReadOnlyList<ReceivedMessage> messages, string protocol)
     {
@@ -45,7 +45,7 @@ public static class MessageSpans
         }
     }
 
-    /// <summary>A request with publishes has its result.</summary>
+    /// <summary>Records the spans for the publishes of a request that has its result.</summary>
     internal static void RecordPublishes(PendingOperation operation, in PublishTimes times)
     {
         QueueRequest request = operation.Request;

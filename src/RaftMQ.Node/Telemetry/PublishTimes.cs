@@ -3,14 +3,16 @@ namespace RaftMQ.Node.Telemetry;
 /// <summary>When a publish has passed each stage, as timestamps of <c>Stopwatch</c>; 0 if that is unknown.</summary>
 internal struct PublishTimes
 {
-    /// <summary>0 if the request is not measured.</summary>
+    /// <summary>When the request arrived at the node; 0 if the request is not measured.</summary>
     public long Arrived { get; set; }
 
     public long Taken { get; set; }
 
     public EntryTimes Entry { get; set; }
 
-    /// <summary>Whether this is the oldest publish of its batch, and so represents the batch.</summary>
+    /// <summary>
+    /// Whether this is the oldest publish of its batch. The histograms record only this publish for the whole batch.
+    /// </summary>
     public bool IsFirstOfBatch { get; set; }
 
     /// <summary>When a stage began and ended; null if that is unknown.</summary>

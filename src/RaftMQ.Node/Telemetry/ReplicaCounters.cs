@@ -13,7 +13,7 @@ public static class ReplicaCounters
     private static readonly Counter<long> _snapshots = Signals.Meter.CreateCounter<long>(
         "raftmq.snapshots", "{snapshot}", "Snapshots that this node has written, installed from the leader, or failed to store");
 
-    /// <summary>Shows the counters with 0, so that a monitor sees their first increase.</summary>
+    /// <summary>Initializes the counters with 0, so that a monitoring system sees their first increase.</summary>
     public static void Begin()
     {
         _leaders.Add(0);

@@ -20,6 +20,8 @@ public static class Signals
     /// <summary>The source of all spans.</summary>
     internal static ActivitySource Spans { get; } = new(Name);
 
-    /// <summary>Says in the semantic conventions for messaging which broker this is.</summary>
+    /// <summary>
+    /// The attribute that names this broker, as the OpenTelemetry semantic conventions for messaging define it.
+    /// </summary>
     internal static KeyValuePair<string, object?> MessagingSystem { get; } = new("messaging.system", "raftmq");
 }

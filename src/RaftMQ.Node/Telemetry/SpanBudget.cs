@@ -1,11 +1,15 @@
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// Limits the messages that get spans. Clients decide which messages are sampled, and must not slow down a node by sampling all.
+/// A rate limit for the messages that get spans. Clients decide which messages are sampled, and a client that samples every
+/// message must not slow down the node.
 /// </summary>
 internal sealed class SpanBudget(TimeProvider clock)
 {
-    /// <summary>At eight spans for each message, these fit into the exporter's queue of 2,048.</summary>
+    /// <summary>
+    /// The maximum number of messages per second that get spans. With eight spans per message, the spans of one second fit into
+    /// the exporter's queue of 2,048.
+    /// </summary>
     public const int MessagesPerSecond = 200;
 
     private readonly Lock _gate = new();

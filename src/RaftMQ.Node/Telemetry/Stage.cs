@@ -9,7 +9,7 @@ internal enum Stage
     /// <summary>From the arrival until the replica's thread takes the request.</summary>
     Queue,
 
-    /// <summary>Until its batch is in the log of this node.</summary>
+    /// <summary>From then until the request's batch is appended to the log of this node.</summary>
     Append,
 
     /// <summary>From the append until the entry is on the disk of this node.</summary>
@@ -21,9 +21,9 @@ internal enum Stage
     /// <summary>From the append until this node knows that the entry is committed.</summary>
     Commit,
 
-    /// <summary>Until the queues have applied the entry.</summary>
+    /// <summary>From the commit until the queues have applied the entry.</summary>
     Apply,
 
-    /// <summary>Until a thread takes the result to reply to the client.</summary>
+    /// <summary>From applying the entry until a thread picks up the result to reply to the client.</summary>
     Confirm,
 }

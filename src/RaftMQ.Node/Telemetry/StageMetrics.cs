@@ -35,7 +35,10 @@ internal static class StageMetrics
     public static void Record(Stage stage, long begin, long end) =>
         _stages.Record(Seconds(begin, end), new KeyValuePair<string, object?>("stage", NameOf(stage)));
 
-    /// <summary>Records a batch. <see cref="StageTimer"/> records the stages of the log.</summary>
+    /// <summary>
+    /// Records the durations of a batch, from the times of its first publish. <see cref="StageTimer"/> records the other stages:
+    /// sync, replicate and commit.
+    /// </summary>
     public static void RecordBatch(in PublishTimes first, long confirmed)
     {
         _publishes.Record(Seconds(first.Arrived, confirmed), _publishTags.AsSpan());

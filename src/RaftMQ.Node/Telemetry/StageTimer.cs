@@ -7,15 +7,22 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// Measures the stages of publishes from outside the replica, which has no clock. It records when the indexes of the log move.
-/// The index in the result of a publish then leads to its times. Only the replica's thread uses an instance.
+/// Measures the stages of publishes from outside the replica, which has no clock. The timer records when each index of the log
+/// changes. The result of a publish contains its log index, and the timer looks up the times for that index. Only the replica's
+/// thread uses an instance.
 /// </summary>
 internal sealed class StageTimer
 {
-    /// <summary>A node with a slow disk may be many writes behind the others.</summary>
+    /// <summary>
+    /// The number of appends whose times are remembered. It is large, because a node with a slow disk may be many writes behind
+    /// the other nodes.
+    /// </summary>
     private const int RememberedAppends = 4_096;
 
-    /// <summary>An entry is applied soon after the other indexes have reached it.</summary>
+    /// <summary>
+    /// The number of changes that are remembered for the synced, replicated and committed index. A few are enough, because an
+    /// entry is applied soon after these indexes reach it.
+    /// </summary>
     private const int RememberedMoves = 128;
 
     private readonly RaftCore _core;
@@ -33,13 +40,13 @@ internal sealed class StageTimer
         _appended.Record(core.Log.Last.Index.Value, 0);
     }
 
-    /// <summary>The times of a request that arrives now. Any thread may ask.</summary>
+    /// <summary>Returns the initial times for a request that arrives now. Any thread may call this method.</summary>
     public static PublishTimes OnArrived(PendingRequest request) =>
         request is PendingOperation { Request.Kind: OperationKind.Publish or OperationKind.Transaction } && StageMetrics.IsWanted
             ? new PublishTimes { Arrived = Stopwatch.GetTimestamp() }
             : default;
 
-    /// <summary>A thread takes the result of a publish. Any thread may call it.</summary>
+    /// <summary>Records the metrics and spans of a publish. Called on any thread, when that thread picks up the result.</summary>
     public static void OnConfirmed(PendingOperation publish, in PublishTimes times)
     {
         if (times.IsFirstOfBatch)
@@ -53,10 +60,10 @@ internal sealed class StageTimer
         }
     }
 
-    /// <summary>A turn begins. All its inputs count as received now.</summary>
+    /// <summary>Called when a turn of the replica's loop begins. All inputs of the turn count as taken at this time.</summary>
     public void BeginTurn() => _turnBegan = StageMetrics.IsWanted ? Stopwatch.GetTimestamp() : 0;
 
-    /// <summary>The replica is about to handle an input.</summary>
+    /// <summary>Called before the replica handles an input.</summary>
     public void OnInput(ReplicaInput input)
     {
         if (input is RequestInput { Request.Owner: RequestSource source })
@@ -65,7 +72,7 @@ internal sealed class StageTimer
         }
     }
 
-    /// <summary>The replica gives the end of its log to the disk.</summary>
+    /// <summary>Called when the replica passes new log entries to the disk.</summary>
     public void OnAppended()
     {
         if (_turnBegan != 0 && _core.Log.Last.Index.Value != _appended.Last)
@@ -74,7 +81,7 @@ internal sealed class StageTimer
         }
     }
 
-    /// <summary>A publish has its result.</summary>
+    /// <summary>Called when a publish has its result. Fills in the times of its log entry.</summary>
     public void OnCompleted(PendingOperation publish, ref PublishTimes times)
     {
         ulong entry = publish.Result.Index;
@@ -112,12 +119,16 @@ internal sealed class StageTimer
         }
         else if (_replicated.Last != _appended.Last)
         {
-            // Only a leader knows what followers have. A new leader begins with its own entries.
+            // Only a leader knows which entries the followers have. Skip the entries so far, so that this node measures only its
+            // own entries when it becomes leader.
             _replicated.Record(_appended.Last, 0);
         }
     }
 
-    /// <summary>Measures the oldest entry that the index passes.</summary>
+    /// <summary>
+    /// Records the new value of an index. If the index has advanced, also records the stage's duration for the oldest entry that
+    /// the index has just passed.
+    /// </summary>
     private void Update(Stage stage, IndexTimes times, LogIndex index)
     {
         if (index.Value > times.Last && _appended.TimeOf(times.Last + 1) is > 0 and var appended)
@@ -131,7 +142,7 @@ internal sealed class StageTimer
         }
     }
 
-    /// <summary>The last entry that enough followers have for a majority with the leader.</summary>
+    /// <summary>The last entry that so many followers have that they form a majority together with the leader.</summary>
     private LogIndex ReplicatedIndex()
     {
         Membership members = _core.Membership!;

@@ -6,28 +6,31 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// The W3C trace context in the headers of a message. Clients choose these values, so an invalid one is ignored.
+/// Reads the W3C trace context in the headers of a message. The values come from clients, so an invalid value is ignored.
 /// </summary>
 public static class TraceHeaders
 {
     /// <summary>The header with the ids of the trace and of the publisher's span.</summary>
     public const string Parent = "traceparent";
 
-    /// <summary>The header with the data of tracing systems.</summary>
+    /// <summary>The header with vendor-specific data of tracing systems.</summary>
     public const string State = "tracestate";
 
-    /// <summary>The length in version 00, the only version so far.</summary>
+    /// <summary>The length of <c>traceparent</c> in version 00, the only version so far.</summary>
     private const int ParentLength = 55;
 
-    /// <summary>The length that every participant should propagate (W3C Trace Context, section 3.3.1.5).</summary>
+    /// <summary>
+    /// The maximum length of <c>tracestate</c>. Every participant should propagate at least this length (W3C Trace Context,
+    /// section 3.3.1.5).
+    /// </summary>
     private const int MaxStateLength = 512;
 
-    /// <summary>A type and a length stand between the name and the value of a header.</summary>
+    /// <summary>The number of bytes between the name and the value of a header: the type (1) and the length (4).</summary>
     private const int BytesBeforeValue = 5;
 
     private static readonly SearchValues<byte> _oddDigits = SearchValues.Create("13579bdf"u8);
 
-    /// <summary>The name after its length, as AMQP encodes it.</summary>
+    /// <summary>The header name as AMQP encodes it: a length byte, then the name.</summary>
     private static ReadOnlySpan<byte> EncodedParent => "\vtraceparent"u8;
 
     /// <summary>Whether a text is a valid <see cref="Parent"/>.</summary>
@@ -35,11 +38,13 @@ public static class TraceHeaders
         text is { Length: ParentLength } && ActivityContext.TryParse(text, null, out _) && text[2] == '-' && text[35] == '-'
         && text[52] == '-';
 
-    /// <summary>Whether a text is short and plain enough for <see cref="State"/>.</summary>
+    /// <summary>Whether a text is accepted as <see cref="State"/>: not empty, not too long, and only printable ASCII.</summary>
     public static bool IsState(string? text) =>
         text is { Length: > 0 and <= MaxStateLength } && !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
-    /// <summary>False if encoded messages certainly have no sampled context. It allocates nothing.</summary>
+    /// <summary>
+    /// A quick check without allocation. Returns false if the encoded messages certainly have no sampled trace context.
+    /// </summary>
     internal static bool MayBeSampled(ReadOnlySpan<byte> encoded)
     {
         while (encoded.IndexOf(EncodedParent) is >= 0 and var at)
@@ -55,7 +60,7 @@ public static class TraceHeaders
         return false;
     }
 
-    /// <summary>The context of a message; null if it has none that is valid and sampled.</summary>
+    /// <summary>The trace context of a message; null if the context is missing, invalid or not sampled.</summary>
     internal static ActivityContext? SampledContextOf(MessageProperties properties)
     {
         (string? parent, string? state) = (null, null);

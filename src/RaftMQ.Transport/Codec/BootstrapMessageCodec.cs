@@ -4,7 +4,7 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes <see cref="BootstrapMessage"/>, which carries the first entry of a cluster to a member that may be empty.
+/// Encodes <see cref="BootstrapMessage"/>, which carries the first log entry of a cluster to a member that may have no data yet.
 /// </summary>
 internal static class BootstrapMessageCodec
 {

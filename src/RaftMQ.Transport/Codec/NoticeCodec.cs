@@ -4,8 +4,8 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Encodes <see cref="HistoryNotice"/>, which tells a reconnected server what that server had acknowledged, and
-/// <see cref="OlderCopyNotice"/>, the response of a server whose data folder is an old copy.
+/// Encodes two notices. <see cref="HistoryNotice"/> tells a server that has reconnected which entries it had acknowledged before.
+/// <see cref="OlderCopyNotice"/> is the response of a server whose data folder is an older copy.
 /// </summary>
 internal static class NoticeCodec
 {

@@ -4,7 +4,8 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Each length is checked against the remaining bytes before memory is allocated.
+/// Reads the fields that <see cref="WireWriter"/> wrote. Each length is checked against the remaining bytes before memory is
+/// allocated.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {

@@ -19,7 +19,9 @@ namespace RaftMQ.Transport.Handshakes;
 internal readonly record struct HandshakeMessage(
     FrameType Type, ServerIdentity Identity, SpokenVersions Versions, NodeId Expects, RefusalReason Reason, string Address)
 {
-    /// <summary>The largest frame of a handshake. A connection gets no larger buffer until the handshake is complete.</summary>
+    /// <summary>
+    /// The maximum size of a handshake frame. A connection gets no larger buffer until the handshake is complete.
+    /// </summary>
     public const int MaxFrameBytes = 4096;
 
     private static readonly IReadOnlyDictionary<NodeId, string> NoOthers = new Dictionary<NodeId, string>();

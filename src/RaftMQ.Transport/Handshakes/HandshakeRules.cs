@@ -5,8 +5,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>
-/// Decides which nodes this node communicates with, following the table in <c>PROTOCOL.md</c>. <see cref="Links.PeerLink"/>
-/// checks whether another incarnation of the peer is connected.
+/// Decides which nodes this node communicates with, following the table in <c>PROTOCOL.md</c>. One check is not made here:
+/// <see cref="Links.PeerLink"/> checks whether another incarnation of the peer is connected.
 /// </summary>
 internal static class HandshakeRules
 {
@@ -25,7 +25,8 @@ internal static class HandshakeRules
 
         if (!isMember)
         {
-            // The advice for NotAMember is to add the node, which would be wrong for a node of another cluster.
+            // Prefer OtherCluster if it applies. The log line for NotAMember advises adding the node, which would be wrong for a
+            // node of another cluster.
             return MayCommunicate(self.Cluster, hello.Identity.Cluster) ? RefusalReason.NotAMember : RefusalReason.OtherCluster;
         }
 
@@ -75,8 +76,8 @@ internal static class HandshakeRules
         Understands(mine, theirs.Cluster) && Understands(theirs, mine.Cluster);
 
     /// <summary>
-    /// Whether a refusal resolves itself without an operator. Two nodes of the same cluster whose logs name different members
-    /// accept each other at the second attempt (decision 13).
+    /// Whether a refusal resolves itself without an operator. That is the case if a node of the same cluster is refused as not a
+    /// member: one node's log may be old, and the second attempt is accepted (decision 13).
     /// </summary>
     public static bool IsTemporary(ClusterId mine, ClusterId theirs, RefusalReason reason) =>
         reason == RefusalReason.NotAMember && mine.IsSet && mine == theirs;

@@ -155,7 +155,7 @@ internal sealed class Acceptor(LinkContext context)
             byte[] welcome = HandshakeMessage.Welcome(inbound.Self, context.Versions).Encode(withPreamble: true);
             await inbound.Connection.WriteAsync(welcome).ConfigureAwait(false);
 
-            // A node that has just connected is probably reachable.
+            // Retry the outgoing connection now: a node that has just connected is probably reachable.
             link.RedialNow();
             RefusalReason refused = await inbound.RunAsync().ConfigureAwait(false);
             if (refused != RefusalReason.None && link.ShouldLogRefusal(refused, dialled: false))
@@ -190,7 +190,10 @@ internal sealed class Acceptor(LinkContext context)
         }
     }
 
-    /// <summary>Returns null if the text is not a valid address, as if the node had sent none.</summary>
+    /// <summary>
+    /// Parses an address from a hello. Returns null for an invalid address, which is then treated as if the node had sent no
+    /// address.
+    /// </summary>
     private static EndPoint? ParseAddress(string text)
     {
         try

@@ -4,9 +4,9 @@ namespace RaftMQ.Transport.Links;
 
 /// <summary>
 /// A socket stream whose asynchronous methods block. So one thread handles the whole connection, and the kernel wakes exactly
-/// that thread when data arrives. With real asynchronous I/O, the kernel wakes an event thread, which wakes a pool thread. Each
-/// wake-up adds several microseconds between a follower's disk write and the leader's response. Disposing the stream on another
-/// thread ends a blocked call.
+/// that thread when data arrives. With real asynchronous I/O, the kernel wakes an event thread, which then wakes a pool thread.
+/// Each wake-up would delay the leader's response to the client by several microseconds. Disposing the stream on another thread
+/// ends a blocked call.
 /// </summary>
 internal sealed class BlockingSocketStream(Socket socket) : Stream
 {
@@ -51,7 +51,7 @@ internal sealed class BlockingSocketStream(Socket socket) : Stream
     {
     }
 
-    // The base class would continue on the thread pool.
+    // Overridden to stay on this thread. The base class would continue on the thread pool.
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();

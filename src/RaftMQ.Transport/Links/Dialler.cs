@@ -29,16 +29,16 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         /// <summary>The link was up and has ended.</summary>
         Lost,
 
-        /// <summary>No response arrived, or the response was not from a peer.</summary>
+        /// <summary>No response arrived, or the response did not come from a RaftMQ node.</summary>
         Failed,
 
         /// <summary>No process listens at the address where the peer was last reached, so the peer's process has ended.</summary>
         Ended,
 
-        /// <summary>One of the two nodes refused. An operator must fix the configuration.</summary>
+        /// <summary>One of the two nodes refused the handshake. An operator must fix the configuration.</summary>
         Refused,
 
-        /// <summary>One of the two nodes refused for a temporary reason. The peer is alive.</summary>
+        /// <summary>One of the two nodes refused the handshake for a temporary reason. The peer is alive.</summary>
         RetrySoon,
     }
 
@@ -232,7 +232,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     private async Task<DialResult> RefuseAsync(
         PeerConnection connection, ServerIdentity self, SpokenVersions theirs, RefusalReason reason)
     {
-        // For NotAMember, the removal of the node has already been logged.
+        // NotAMember is not logged here. It means that the peer was removed from the cluster, which has been logged already.
         if (reason != RefusalReason.NotAMember && link.ShouldLogRefusal(reason, dialled: true))
         {
             context.Logger.TargetRefused(

@@ -5,22 +5,25 @@ namespace RaftMQ.Transport.Links;
 
 /// <summary>
 /// Splits a stream into verified frames. The length of a frame is checked against the limit first. The buffer then grows only as
-/// data arrives: it at most doubles, and never grows beyond the frame. So a sender cannot force a large allocation with a false
-/// length, without sending that much data.
+/// data arrives: each step at most doubles the buffer, and never exceeds the size of the frame. So a sender cannot force a large
+/// allocation just by announcing a large frame.
 /// </summary>
 internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposable
 {
     private const int FirstBufferBytes = 4 * 1024;
     private const int UsualBufferBytes = 64 * 1024;
 
-    /// <summary>A larger buffer is released when it becomes empty. This size is enough for all usual messages.</summary>
+    /// <summary>
+    /// The maximum size of a buffer that is kept for reuse. A larger buffer is released when it becomes empty. This size is
+    /// enough for all usual messages.
+    /// </summary>
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     private byte[] _buffer = ByteBuffers.Rent(FirstBufferBytes);
     private int _start;
     private int _end;
 
-    /// <summary>The largest frame that is accepted.</summary>
+    /// <summary>The maximum size of a frame that is accepted.</summary>
     public int MaxFrameBytes { get; set; } = maxFrameBytes;
 
     /// <summary>Whether a part of a frame has arrived, and the rest has not.</summary>

@@ -32,7 +32,7 @@ internal sealed class InboundConnection(
     public ClusterId PeerCluster { get; private set; } = hello.Identity.Cluster;
 
     /// <summary>Delivers messages until the connection ends.</summary>
-    /// <returns>The reason if the peer refused the welcome.</returns>
+    /// <returns>The peer's reason if the peer refused this node's welcome; otherwise None.</returns>
     /// <exception cref="PeerProtocolException">The peer sent invalid data.</exception>
     public async Task<RefusalReason> RunAsync()
     {
@@ -60,7 +60,7 @@ internal sealed class InboundConnection(
         return RefusalReason.None;
     }
 
-    /// <summary>Sends the reason to the peer. The caller closes the connection.</summary>
+    /// <summary>Logs a refusal, and sends its reason to the peer. The caller must close the connection.</summary>
     public async ValueTask RefuseAsync(RefusalReason reason)
     {
         context.Logger.HandshakeRefused(

@@ -15,7 +15,9 @@ internal sealed class OutboundConnection(
     LinkContext context, PeerConnection connection, NonBlockingSocketStream socket, ServerIdentity self,
     HandshakeMessage welcome)
 {
-    /// <summary>The most bytes that the caller's thread encrypts at a time: one TLS record.</summary>
+    /// <summary>
+    /// The maximum number of bytes that the caller's thread encrypts at a time. This is the size of one TLS record.
+    /// </summary>
     private const int MaxEncryptedNowBytes = 16 * 1024;
 
     private readonly SendQueue _queue =

@@ -16,7 +16,10 @@ namespace RaftMQ.Transport.Links;
 /// </summary>
 internal sealed class PeerConnection : IDisposable
 {
-    /// <summary>Larger writes are split, so that a slow connection still shows progress and does not count as stalled.</summary>
+    /// <summary>
+    /// The maximum size of one write. Larger writes are split, so that a slow connection still shows progress and does not count
+    /// as stalled.
+    /// </summary>
     private const int MaxWriteBytes = 256 * 1024;
 
     private const string UnknownAddress = "an unknown address";
@@ -92,7 +95,8 @@ internal sealed class PeerConnection : IDisposable
         }
         catch (Exception failure) when (failure is IOException or SocketException)
         {
-            // TLS throws if the stream ends in the middle of a record.
+            // A failure without a socket error also means that the peer has closed the connection: TLS throws if the stream ends
+            // in the middle of a record.
             WasClosedByPeer = ClosedBecause is null && (failure.GetBaseException() is not SocketException broken
                 || (broken.SocketErrorCode == SocketError.ConnectionReset && OperatingSystem.IsWindows()));
             Close((failure.InnerException ?? failure).Message);

@@ -25,7 +25,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     /// <summary>The server that was reported as down but whose process may still be running.</summary>
     private ServerId? _mayStillRun;
 
-    /// <summary>See <see cref="PeerConnection.WasClosedByPeer"/>, for the last incoming connection.</summary>
+    /// <summary>
+    /// Whether the peer closed the last incoming connection itself (<see cref="PeerConnection.WasClosedByPeer"/>).
+    /// </summary>
     private bool _hasPeerClosed;
     private bool _isRetired;
     private readonly HashSet<(RefusalReason Reason, bool Dialled)> _refusalsLogged = [];
@@ -55,7 +57,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     /// <summary>Cancelled when the node is no longer a member, or the network stops.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Sends a message if the outgoing connection leads to exactly this server.</summary>
+    /// <summary>
+    /// Sends a message, but only if the outgoing connection leads to the node and incarnation that the message is addressed to.
+    /// </summary>
     public bool TrySend(PeerMessage message)
     {
         OutboundConnection? outbound = Volatile.Read(ref _outbound);
@@ -131,17 +135,17 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     /// delivered first. Otherwise a late AppendEntries would make the peer look alive.
     /// </summary>
     /// <param name="hasEnded">
-    /// Whether no process listens at the peer's address. The first attempt may fail differently, while the peer's sockets are
-    /// still closing. A firewall may refuse connections too, so the process counts as ended only if the peer has also closed its
-    /// own connection.
+    /// Whether the attempt was refused because no process listens at the peer's address. While the sockets of an exiting peer are
+    /// still closing, the first attempt may fail for another reason. A firewall may refuse connections too, so the process counts
+    /// as ended only if the peer has also closed its own connection.
     /// </param>
     public async ValueTask DialFailedAsync(bool hasEnded)
     {
         InboundConnection? inbound = _inbound;
         if (_reportedUp is not null && inbound is not null)
         {
-            // Drain the incoming connection. An exited process has closed it after the last message. An unreachable machine has
-            // not, so the wait has a timeout.
+            // Drain the incoming connection. If the peer's process has exited, the connection ends after the last message. If the
+            // peer's machine is unreachable, the connection stays open, so the wait has a timeout.
             await Task.WhenAny(inbound.Ended.Task, Task.Delay(context.Options.Timeouts.Drain)).ConfigureAwait(false);
             inbound.Connection.Close("the peer cannot be reached");
             await inbound.Ended.Task.ConfigureAwait(false);
@@ -221,8 +225,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     {
         if (!isFromPeer && (address.Equals(Address) || address.Equals(ConfiguredAddress)))
         {
-            // An address that is already known may come from an old configuration file. It must not replace an address from a
-            // newer file.
+            // Ignore an address that this node knows already. It may come from an old configuration file, and must not replace an
+            // address from a newer file.
             return;
         }
 
@@ -234,7 +238,7 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         }
     }
 
-    /// <summary>Skips the rest of the backoff, because something has changed.</summary>
+    /// <summary>Ends the backoff wait, so that the next connection attempt starts at once.</summary>
     public void RedialNow()
     {
         lock (_gate)
@@ -246,7 +250,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         }
     }
 
-    /// <summary>Waits before the next attempt, or until <see cref="RedialNow"/>.</summary>
+    /// <summary>
+    /// Waits for the given time before the next connection attempt. <see cref="RedialNow"/> ends the wait early.
+    /// </summary>
     public Task WaitAsync(TimeSpan wait) => _redialNow.WaitAsync(wait, Stopping);
 
     /// <summary>

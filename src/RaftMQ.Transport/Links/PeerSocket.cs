@@ -15,9 +15,9 @@ internal static class PeerSocket
     private const int KeepAliveProbes = 3;
 
     /// <summary>
-    /// The timeout for unacknowledged data. TCP retransmits after 0.2 s, 0.4 s, 0.8 s and so on. So after a network outage, an
-    /// old connection stays silent for about as long as the outage lasted, while a new connection works at once. A lower timeout
-    /// would close the connection after only a few lost packets.
+    /// How long sent data may stay unacknowledged before the connection is closed. TCP retransmits after 0.2 s, 0.4 s, 0.8 s and
+    /// so on. So after a network outage, an old connection stays silent for about as long as the outage lasted, while a new
+    /// connection works at once. A lower timeout would close the connection after only a few lost packets.
     /// </summary>
     private const int UserTimeoutMilliseconds = 4_000;
 
@@ -71,7 +71,7 @@ internal static class PeerSocket
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
         if (OperatingSystem.IsLinux())
         {
-            // RFC 5482. Keep-alive alone does not end a connection while data is unacknowledged.
+            // Set the TCP user timeout (RFC 5482). Keep-alive alone does not end a connection while data is unacknowledged.
             Span<byte> value = stackalloc byte[sizeof(int)];
             BinaryPrimitives.WriteInt32LittleEndian(value, UserTimeoutMilliseconds);
             socket.SetRawSocketOption(LinuxTcpLevel, LinuxTcpUserTimeout, value);

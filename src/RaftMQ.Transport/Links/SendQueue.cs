@@ -32,12 +32,15 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
 {
     private const int FirstBufferBytes = 64 * 1024;
 
-    /// <summary>A larger buffer is released after it was written. This size is enough for all usual messages.</summary>
+    /// <summary>
+    /// The maximum size of a buffer that is kept for reuse. A larger buffer is released after it was written. This size is enough
+    /// for all usual messages.
+    /// </summary>
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     /// <summary>
-    /// A message that follows the previous message within this time is left to the writer task. So the many messages of one
-    /// replica step are sent with one system call.
+    /// The length of a burst: 50 microseconds, in <c>Stopwatch</c> ticks. A message that comes within this time after an
+    /// immediate send is left to the writer task. So the many messages of one replica step are sent with one system call.
     /// </summary>
     private static readonly long BurstTimestamps = Stopwatch.Frequency / 20_000;
 
@@ -48,7 +51,7 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     private int _collectedBytes;
     private int _writingBytes;
 
-    // Two prefixes of the collecting buffer: the bytes that were already sent, and the bytes that already have checksums.
+    // The number of bytes at the start of the collecting buffer that were already sent, and that already have checksums.
     private int _sentBytes;
     private int _sealedBytes;
     private long _lastImmediateSend;

@@ -4,8 +4,9 @@ namespace RaftMQ.Transport.Tls;
 public static class HelloFailure
 {
     /// <summary>
-    /// Whether a malformed hello caused this handshake exception. Wrong lengths cause out-of-range exceptions. After other
-    /// errors, .NET does not ask for a certificate and then reports that it has no certificate.
+    /// Whether a malformed TLS hello caused this handshake exception. Wrong lengths in the hello cause out-of-range exceptions.
+    /// After other errors in the hello, .NET skips the callback that selects the server certificate, and then throws
+    /// <c>NotSupportedException</c> because it has no certificate.
     /// </summary>
     public static bool Is(Exception failure) =>
         failure is NotSupportedException or ArgumentOutOfRangeException or IndexOutOfRangeException;

@@ -5,7 +5,7 @@ namespace RaftMQ.Transport.Tls;
 
 /// <summary>
 /// The certificate authorities that are trusted to sign the certificates of nodes and users. The system's trust store is never
-/// used. Nothing is downloaded, because a certificate could point to any address.
+/// used. No certificates or revocation lists are downloaded, because a certificate could make this node contact any address.
 /// </summary>
 /// <param name="certificates">The certificates of the authorities.</param>
 public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
