@@ -10,7 +10,7 @@ public sealed class ExactFrameTests
     private const int FrameBytes = 131_072;
 
     [Fact]
-    public async Task No_method_is_answered_after_a_publish_has_closed_the_channel()
+    public async Task No_method_gets_a_response_after_a_publish_has_closed_the_channel()
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync();
         FrameWriter frames = WithQueue();

@@ -58,7 +58,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_leader_is_called_at_the_address_where_it_answered()
+    public async Task A_leader_is_called_at_the_address_where_it_responded()
     {
         Say(_one, node: 1, leader: 1, addressOfOne: Nowhere);
         using ClusterCall cluster = ClientOf(_one);
@@ -218,7 +218,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
     [Theory]
     [InlineData(2u, "node 1 says that node 2 leads, which does not respond at http://")]
     [InlineData(null, "node 1 does not lead, and another does not respond at http://")]
-    public async Task Silent_nodes_are_named_when_another_node_answered(uint? leader, string who)
+    public async Task Silent_nodes_are_named_when_another_node_responded(uint? leader, string who)
     {
         using Socket silent = ListenInSilence();
         Say(_one, node: 1, leader, addressOfTwo: silent.LocalEndPoint!.ToString());

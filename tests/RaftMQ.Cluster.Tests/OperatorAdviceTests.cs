@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests;
 public sealed class OperatorAdviceTests
 {
     [Fact(Explicit = true)]
-    public async Task A_suspended_member_is_reported_as_not_answering()
+    public async Task A_suspended_member_is_reported_as_not_responding()
     {
         using var cluster = new ServeCluster(3);
         NodeClient leader = await cluster.StartAllAsync();

@@ -7,7 +7,7 @@ namespace RaftMQ.Node.Tests;
 public sealed class PeerInquiriesTests
 {
     [Fact]
-    public async Task A_node_gets_the_answer_of_another_one_and_none_of_a_stopped_one()
+    public async Task A_node_gets_the_response_of_another_one_and_none_of_a_stopped_one()
     {
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();
@@ -32,7 +32,7 @@ public sealed class PeerInquiriesTests
     }
 
     [Fact]
-    public async Task A_question_from_outside_the_cluster_is_not_answered()
+    public async Task A_question_from_outside_the_cluster_gets_no_response()
     {
         await using var cluster = new TestCluster(3);
         await cluster.StartAllAsync();

@@ -114,7 +114,7 @@ public sealed class DueTimeTests
     }
 
     [Fact]
-    public void The_clock_of_a_node_that_no_longer_answers_does_not_count()
+    public void The_clock_of_a_node_that_no_longer_responds_does_not_count()
     {
         long before = LogTimeMs();
         TestNode leader = _cluster.Leader!;

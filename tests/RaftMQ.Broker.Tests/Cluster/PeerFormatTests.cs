@@ -47,7 +47,7 @@ public sealed class PeerFormatTests
     }
 
     [Fact]
-    public void The_answers_of_version_1_are_understood()
+    public void The_responses_of_version_1_are_understood()
     {
         PeerResponse response = JsonSerializer.Deserialize(Response, PeerJson.Default.PeerResponse)!;
 

@@ -57,7 +57,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task A_publish_whose_answer_is_lost_is_stored_once_when_it_is_repeated()
+    public async Task A_publish_whose_response_is_lost_is_stored_once_when_it_is_repeated()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/queues/once");

@@ -23,7 +23,7 @@ public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
-    public async Task The_rows_of_the_previous_order_are_hidden_until_the_answer_comes_and_the_focus_stays()
+    public async Task The_rows_of_the_previous_order_are_hidden_until_the_response_comes_and_the_focus_stays()
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues");

@@ -127,7 +127,7 @@ public sealed class ClusterTextTests
     /// majority.
     /// </summary>
     [Fact]
-    public void A_connected_member_without_answers_is_shown_with_the_duration()
+    public void A_connected_member_without_responses_is_shown_with_the_duration()
     {
         ClusterReport report = ReportOf(1, [1, 1, 1, 1]) with { CommitIndex = 2_345 };
         ClusterMember[] members = [.. report.Members.Select(member => member with { MatchIndex = 2_345 })];
@@ -221,7 +221,7 @@ public sealed class ClusterTextTests
     /// A node may receive the start of a snapshot again and again. The received bytes alone would look like progress.
     /// </summary>
     [Fact]
-    public void A_member_with_a_full_disk_is_shown_as_full_while_it_answers()
+    public void A_member_with_a_full_disk_is_shown_as_full_while_it_responds()
     {
         ClusterReport report = ReportOf(1, [1, 1, 1, 0, 1]);
         ClusterMember full = report.Members[1] with { AcceptsPublishes = false };

@@ -87,7 +87,7 @@ public sealed class LinePublisherTests
     [InlineData(1, true, "gone; lines 1 to 5 may be stored or not")]
     [InlineData(6, true,
         "gone; the first 5 lines are stored (continue with tail -n +6), and lines 6 to 10 may be stored or not")]
-    public void A_request_without_an_answer_leaves_its_lines_open(long first, bool isUnknown, string problem) =>
+    public void A_request_without_a_response_leaves_its_lines_open(long first, bool isUnknown, string problem) =>
         new PublishedLines(new(new ApiReply(isUnknown ? ReplyKind.Unknown : ReplyKind.Unavailable, default, "gone")), first, 5)
             .Problem.ShouldBe(problem);
 

@@ -25,7 +25,7 @@ public sealed class ConfirmationTests
     [InlineData("\n")]
     [InlineData("n")]
     [InlineData("yeah")]
-    public void Any_other_answer_keeps_everything(string response) =>
+    public void Any_other_response_keeps_everything(string response) =>
         Should.Throw<CommandFailedException>(
             () => new Confirmation(new StringReader(response), TextWriter.Null).Require(Loss))
             .Message.ShouldBe("not confirmed; nothing was done");

@@ -42,7 +42,7 @@ public sealed class TopCommandTests
     }
 
     [Fact]
-    public async Task In_a_terminal_it_replaces_the_screen_until_it_is_stopped_and_says_when_no_node_answers()
+    public async Task In_a_terminal_it_replaces_the_screen_until_it_is_stopped_and_says_when_no_node_responds()
     {
         string first = Response.Replace("RATES", "null", StringComparison.Ordinal);
         using FakeApi api = new FakeApi()

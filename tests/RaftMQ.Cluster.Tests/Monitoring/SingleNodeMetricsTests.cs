@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Monitoring;
 public sealed class SingleNodeMetricsTests
 {
     [CiFact]
-    public async Task A_node_without_a_leader_answers_and_has_not_loaded_OpenTelemetry()
+    public async Task A_node_without_a_leader_responds_and_has_not_loaded_OpenTelemetry()
     {
         using var cluster = new ServeCluster(3);
         RaftMqProcess process = cluster.Start(1);

@@ -89,7 +89,7 @@ public sealed class InvalidMessageTests
         MessageRules.Broken(Messages[what], ClusterVersions.OfThisProgram).ShouldNotBeNull();
 
     [Fact]
-    public void A_leader_drops_answers_to_messages_that_it_never_sent()
+    public void A_leader_drops_responses_to_messages_that_it_never_sent()
     {
         Server leader = CompactedTo(3, 1, 1, 1).Elected();
         Term term = leader.Core.CurrentTerm;

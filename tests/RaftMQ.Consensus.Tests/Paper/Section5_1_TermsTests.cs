@@ -51,7 +51,7 @@ public sealed class Section5_1_TermsTests
     }
 
     [Fact]
-    public void A_request_of_an_older_term_is_answered_with_the_current_term()
+    public void A_request_of_an_older_term_gets_a_response_with_the_current_term()
     {
         Server server = WithVote(5, null, 1, 1);
 

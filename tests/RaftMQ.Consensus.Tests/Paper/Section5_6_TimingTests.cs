@@ -11,7 +11,7 @@ public sealed class Section5_6_TimingTests
     private const int Longest = 5 * ElectionTimeoutTicks;
 
     [Fact]
-    public void A_leader_with_fast_answers_announces_the_shortest_timeout()
+    public void A_leader_with_fast_responses_announces_the_shortest_timeout()
     {
         Server leader = WithAdaptiveTimeout(3, 1, 1).Elected();
         RunFor(leader, 2 * WaitWindowTicks, S2, respondsAfter: 0);

@@ -105,7 +105,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void Pieces_are_written_in_order_and_answered_when_they_are_durable()
+    public void Pieces_are_written_in_order_and_acknowledged_when_they_are_durable()
     {
         Server follower = WithLog(1);
 
@@ -244,7 +244,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void A_heartbeat_of_a_transfer_is_answered_at_once()
+    public void A_heartbeat_of_a_transfer_gets_a_response_at_once()
     {
         Server follower = WithLog(1).Receive(Installs(S2, 2, Snapshot, 0, 0, number: 1, round: 3));
         InstallSnapshotResponse unknown = Responses(follower).ShouldHaveSingleItem();
@@ -286,7 +286,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void The_answer_waits_until_its_term_is_durable()
+    public void The_response_waits_until_its_term_is_durable()
     {
         Server follower = WithLog(1);
         follower.DiskIsHeld = true;
@@ -505,7 +505,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void A_read_round_does_not_wait_for_the_answer_to_a_piece()
+    public void A_read_round_does_not_wait_for_the_response_to_a_piece()
     {
         Server leader = LeaderWithCompactedLog();
         NeedsEntry2(leader);
@@ -537,7 +537,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void A_transfer_continues_at_the_followers_offset_and_ignores_late_answers()
+    public void A_transfer_continues_at_the_followers_offset_and_ignores_late_responses()
     {
         Server leader = LeaderWithCompactedLog();
         NeedsEntry2(leader);
@@ -624,7 +624,7 @@ public sealed class Section7_LogCompactionTests
     }
 
     [Fact]
-    public void A_transfer_without_progress_is_given_up_and_restarts_when_the_follower_answers()
+    public void A_transfer_without_progress_is_given_up_and_restarts_when_the_follower_responds()
     {
         Server leader = LeaderWithCompactedLog();
         NeedsEntry2(leader);

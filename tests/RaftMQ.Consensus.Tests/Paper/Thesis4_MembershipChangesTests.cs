@@ -485,7 +485,7 @@ public sealed class Thesis4_MembershipChangesTests
     }
 
     [Fact]
-    public void A_voter_answers_only_connected_candidates()
+    public void A_voter_responds_only_to_connected_candidates()
     {
         Server voter = WithLog(1, 1);
         voter.Receive(AsksForVote(S5, 2, At(2, 1)));

@@ -207,7 +207,7 @@ public sealed class ThesisExtensionTests
     }
 
     [Fact]
-    public void The_answers_of_an_unknown_incarnation_do_not_keep_a_leader_in_office()
+    public void The_responses_of_an_unknown_incarnation_do_not_keep_a_leader_in_office()
     {
         var unknownIncarnation = new ServerId(S2.Node, 99);
         Server leader = WithLog(1, 1).Elected();
@@ -256,7 +256,7 @@ public sealed class ThesisExtensionTests
     }
 
     [Fact]
-    public void A_repeated_read_request_is_answered_again()
+    public void A_repeated_read_request_gets_a_response_again()
     {
         Server leader = WithLog(1, 1).Elected();
         leader.Acknowledges(S2, 3);
@@ -291,7 +291,7 @@ public sealed class ThesisExtensionTests
     }
 
     [Fact]
-    public void The_answer_to_the_latest_forwarded_read_also_serves_the_earlier_ones()
+    public void The_response_to_the_latest_forwarded_read_also_serves_the_earlier_ones()
     {
         Server follower = WithLog(1, 1).Receive(Replicates(S2, 1, At(2, 1), 2));
         follower.Sent();
@@ -460,7 +460,7 @@ public sealed class ThesisExtensionTests
     }
 
     [Fact]
-    public void The_answers_of_an_unknown_incarnation_confirm_no_read()
+    public void The_responses_of_an_unknown_incarnation_confirm_no_read()
     {
         var unknownIncarnation = new ServerId(S2.Node, 99);
         Server leader = WithLog(1, 1).Elected();

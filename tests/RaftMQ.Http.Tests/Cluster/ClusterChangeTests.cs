@@ -81,8 +81,11 @@ public sealed class ClusterChangeTests
     [InlineData("PUT", Path, """{"client": "a:1", "client": "b:1"}""", 400, "bad-json", "is there twice")]
     [InlineData("PUT", Path, """{"client": "\ud800"}""", 400, "bad-json", "not valid Unicode")]
     [InlineData("PUT", Path, """{"\ud800": 5}""", 400, "bad-json", "not valid Unicode")]
-    [InlineData("PUT", Path, """{"replaces": 0}""", 400, "bad-value", "replaces\\\" must be a whole number from 1 to 4294967295")]
-    [InlineData("PUT", Path, """{"replaces": 4294967296}""", 400, "bad-value", "from 1 to 4294967295")]
+    [InlineData(
+        "PUT", Path, """{"client": "a:1", "peer": "a:2", "replaces": 0}""", 400, "bad-value",
+        "replaces\\\" must be a whole number from 1 to 4294967295")]
+    [InlineData(
+        "PUT", Path, """{"client": "a:1", "peer": "a:2", "replaces": 4294967296}""", 400, "bad-value", "from 1 to 4294967295")]
     [InlineData("PUT", "/v1/cluster/leader", """{"node": 0}""", 400, "bad-value",
         "node\\\" must be a whole number from 1 to 4294967295")]
     [InlineData("PUT", "/v1/cluster/leader", """{"node": -1}""", 400, "bad-value", "from 1 to 4294967295")]
@@ -116,7 +119,7 @@ public sealed class ClusterChangeTests
     }
 
     [Fact]
-    public async Task Outcomes_become_answers_and_a_follower_names_the_leader()
+    public async Task Outcomes_become_responses_and_a_follower_names_the_leader()
     {
         await using Service service = await Service.StartAsync();
         (ChangeResult End, int Status, string? Reason)[] ends =

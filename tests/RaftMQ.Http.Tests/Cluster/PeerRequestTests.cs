@@ -34,7 +34,7 @@ public sealed class PeerRequestTests
     }
 
     [Fact]
-    public async Task A_node_that_does_not_answer_is_named_and_outcomes_are_unknown()
+    public async Task A_node_that_does_not_respond_is_named_and_outcomes_are_unknown()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).Reason.ShouldBe(Reason.NoSuchConnection.Token);
@@ -76,7 +76,7 @@ public sealed class PeerRequestTests
     [InlineData("""{"connections":{"limit":1}}""")]
     [InlineData("""{"change":{"kind":"remove","node":0}}""")]
     [InlineData("""{"change":{"kind":"add","node":3,"client":"no port","peer":"a:1"}}""")]
-    public async Task A_wrong_question_changes_nothing_and_gets_an_empty_answer(string question)
+    public async Task A_wrong_question_changes_nothing_and_gets_an_empty_response(string question)
     {
         await using Service service = await Service.StartAsync();
 

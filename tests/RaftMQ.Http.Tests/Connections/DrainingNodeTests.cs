@@ -24,7 +24,7 @@ public sealed class DrainingNodeTests
     [Theory]
     [InlineData("/topic", 200)]
     [InlineData("/nothing-of-the-kind", 404)]
-    public async Task Each_answer_is_the_last_on_its_connection(string path, int status)
+    public async Task Each_response_is_the_last_on_its_connection(string path, int status)
     {
         await using Service service = await Service.StartAsync();
         (await service.Get(path)).Headers.ShouldNotContainKey("Connection");

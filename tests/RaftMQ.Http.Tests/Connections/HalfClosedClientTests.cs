@@ -21,7 +21,7 @@ public sealed class HalfClosedClientTests
         "PUT /message HTTP/1.1\r\nHost: t\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n21\r\n"
             + Message
             + "\r\n0\r\n\r\n")]
-    public async Task A_whole_request_is_answered(string request)
+    public async Task A_whole_request_gets_a_response(string request)
     {
         await using Service service = await ServiceWithMessageAsync();
 
@@ -43,7 +43,7 @@ public sealed class HalfClosedClientTests
     }
 
     [Fact]
-    public async Task Several_requests_at_once_are_all_answered()
+    public async Task Several_requests_at_once_all_get_a_response()
     {
         await using Service service = await ServiceWithMessageAsync();
         string requests =
@@ -58,7 +58,7 @@ public sealed class HalfClosedClientTests
     }
 
     [Fact]
-    public async Task A_request_that_has_to_wait_is_answered_too()
+    public async Task A_request_that_has_to_wait_gets_a_response_too()
     {
         await using Service service = await ServiceWithMessageAsync();
         var leader = new TaskCompletionSource();

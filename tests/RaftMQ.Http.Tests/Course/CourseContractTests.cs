@@ -92,7 +92,7 @@ public sealed class CourseContractTests
     [InlineData("/topic")]
     [InlineData("/message/orders")]
     [InlineData("/v1/node")]
-    public async Task No_answer_may_be_cached(string path)
+    public async Task No_response_may_be_cached(string path)
     {
         await using Service service = await Service.StartAsync();
 
@@ -119,7 +119,7 @@ public sealed class CourseContractTests
     [InlineData("/topic")]
     [InlineData("/status")]
     [InlineData("/v1/node")]
-    public async Task Head_answers_as_get_without_a_body(string path)
+    public async Task Head_responds_as_get_without_a_body(string path)
     {
         await using Service service = await Service.StartAsync();
         Reply get = await service.Get(path);

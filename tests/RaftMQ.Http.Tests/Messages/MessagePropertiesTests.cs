@@ -81,7 +81,7 @@ public sealed class MessagePropertiesTests
     }
 
     [Fact]
-    public async Task A_publish_without_confirmation_is_answered_before_it_is_done()
+    public async Task A_publish_without_confirmation_gets_a_response_before_it_is_done()
     {
         await using Service service = await StartAsync();
         var leader = new TaskCompletionSource();

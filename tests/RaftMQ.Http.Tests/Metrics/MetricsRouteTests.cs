@@ -93,7 +93,7 @@ public sealed class MetricsRouteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_long_answer_has_each_series_once()
+    public async Task A_long_response_has_each_series_once()
     {
         for (int i = 0; i < 250; i++)
         {

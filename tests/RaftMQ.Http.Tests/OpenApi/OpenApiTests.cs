@@ -123,7 +123,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     [InlineData("/v1/queues/{queue}/consumers")]
     [InlineData("/v1/cluster")]
     [InlineData("/v1/cluster/limits")]
-    public async Task It_has_every_field_of_an_answer(string path)
+    public async Task It_has_every_field_of_a_response(string path)
     {
         await _service.Put("/v1/queues/jobs");
         await _service.Post("/v1/queues/jobs/messages", """{"body":"m","contentType":"a/b","headers":{"a":1}}""");

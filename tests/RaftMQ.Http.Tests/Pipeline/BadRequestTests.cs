@@ -21,7 +21,7 @@ public sealed class BadRequestTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    public async Task An_invalid_request_gets_an_answer_that_names_the_error(int number, string name)
+    public async Task An_invalid_request_gets_a_response_that_names_the_error(int number, string name)
     {
         BadRequestCase wrong = BadRequestTable.All.ElementAt(number);
         wrong.Name.ShouldBe(name);

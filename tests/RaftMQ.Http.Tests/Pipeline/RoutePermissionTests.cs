@@ -65,7 +65,7 @@ public sealed partial class RoutePermissionTests
 
     [Theory]
     [MemberData(nameof(Groups))]
-    public async Task Each_gets_the_expected_answer_and_a_refusal_changes_nothing(string group)
+    public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
     {
         await using SecuredService node = await SecuredService.StartAsync(options =>
             options with { MaxFailedLogins = 9_999, MaxFailedLoginsPerAddress = 9_999, MaxFailedLoginsPerUser = 9_999 });

@@ -15,7 +15,7 @@ public sealed class PurgeAndRedriveTests
     private static readonly EngineLimits SmallSteps = new() { MaxMessagesPerPurge = 2 };
 
     [Fact]
-    public async Task A_repeated_purge_has_the_first_answer_and_leaves_newer_messages()
+    public async Task A_repeated_purge_has_the_first_response_and_leaves_newer_messages()
     {
         await using Service service = await Service.StartAsync();
         await service.Put(Jobs);

@@ -84,7 +84,7 @@ public sealed class QueueRequestTests
     [InlineData("POST", "/messages", """{"body":"m"}""")]
     [InlineData("POST", "/receive", """{"waitMs":60000}""")]
     [InlineData("POST", "/redrive", null)]
-    public async Task Without_the_queue_the_answer_says_how_to_create_it(string method, string path, string? body)
+    public async Task Without_the_queue_the_response_says_how_to_create_it(string method, string path, string? body)
     {
         await using Service service = await Service.StartAsync();
 

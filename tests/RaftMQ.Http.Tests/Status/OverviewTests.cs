@@ -54,7 +54,7 @@ public sealed class OverviewTests
     }
 
     [Fact]
-    public async Task A_late_answer_is_no_problem_while_the_leader_hears_from_the_node()
+    public async Task A_late_response_is_no_problem_while_the_leader_hears_from_the_node()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         nodes.Leader.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));

@@ -110,7 +110,7 @@ public sealed class LoginLimitTests
     }
 
     [Fact]
-    public async Task Guesses_count_although_the_client_does_not_wait_for_the_answer()
+    public async Task Guesses_count_although_the_client_does_not_wait_for_the_response()
     {
         await using SecuredService node = await StartAsync();
         (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("ok");

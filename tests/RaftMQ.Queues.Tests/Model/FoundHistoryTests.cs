@@ -27,7 +27,7 @@ public sealed class FoundHistoryTests
     }
 
     [Fact]
-    public void A_take_that_gets_nothing_does_not_delete_a_queue()
+    public void A_receive_that_gets_nothing_does_not_delete_a_queue()
     {
         DeclareAndLoseConsumer();
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())) { DelayMs = 1_000 });
@@ -65,7 +65,7 @@ public sealed class FoundHistoryTests
     /// The engine stores a 15-bit hash of a request with its key, so a client can find two requests that collide.
     /// </summary>
     [Fact]
-    public void The_result_of_a_take_is_never_that_of_a_settle_with_the_same_key()
+    public void The_result_of_a_receive_is_never_that_of_a_settle_with_the_same_key()
     {
         Do(new DeclareQueue(Name, QueueSettings.Default));
         Do(new Publish(MessageContent.For(Name, "1"u8.ToArray())));

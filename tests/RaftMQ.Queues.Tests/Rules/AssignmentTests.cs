@@ -21,7 +21,7 @@ public sealed class AssignmentTests
     }
 
     [Fact]
-    public void A_consumer_gets_no_more_than_its_credit()
+    public void A_consumer_gets_no_more_than_its_prefetch()
     {
         _engine.Declare("a");
         PublishMany("a", 5);
@@ -175,7 +175,7 @@ public sealed class AssignmentTests
     }
 
     [Fact]
-    public void A_settle_over_two_consumers_frees_the_credit_of_each()
+    public void A_settle_over_two_consumers_frees_the_prefetch_of_each()
     {
         _engine.Declare("a");
         PublishMany("a", 6);
@@ -223,7 +223,7 @@ public sealed class AssignmentTests
     }
 
     [Fact]
-    public void A_take_respects_its_limit_of_bytes_but_gives_one_message_at_least()
+    public void A_receive_respects_its_limit_of_bytes_but_gives_one_message_at_least()
     {
         _engine.Declare("a");
         PublishMany("a", 5);

@@ -98,7 +98,7 @@ public sealed class TimeStepsTests
     }
 
     [Fact]
-    public void A_queue_does_not_expire_while_a_take_holds_a_message()
+    public void A_queue_does_not_expire_while_a_receive_holds_a_message()
     {
         _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");
@@ -116,7 +116,7 @@ public sealed class TimeStepsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void The_time_of_an_unused_queue_starts_when_the_hold_of_a_take_ends(bool isAccepted)
+    public void The_time_of_an_unused_queue_starts_when_the_hold_of_a_receive_ends(bool isAccepted)
     {
         _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");

@@ -77,7 +77,7 @@ public sealed class ContentLoaderTests
     }
 
     [Fact]
-    public void A_take_that_ended_meanwhile_gets_no_message()
+    public void A_receive_that_ended_meanwhile_gets_no_message()
     {
         (Delivery delivery, ReadOnlyMemory<byte> content) = OnDisk(entry: 905, "for nobody");
         PendingOperation receive = ReceiveOf(delivery);

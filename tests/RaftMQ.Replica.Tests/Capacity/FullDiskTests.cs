@@ -48,7 +48,7 @@ public sealed class FullDiskTests
     }
 
     [Fact]
-    public void A_follower_that_accepts_no_entries_refuses_commands_because_it_could_not_answer_them()
+    public void A_follower_that_accepts_no_entries_refuses_commands_because_it_could_not_respond_to_them()
     {
         var cluster = new TestCluster(seed: 61, nodes: 3);
         TestNode leader = cluster.StartAndElect();

@@ -108,7 +108,7 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void The_first_entry_is_not_sent_again_after_its_receiver_has_answered()
+    public void The_first_entry_is_not_sent_again_after_its_receiver_has_responded()
     {
         var cluster = new TestCluster(seed: 12, nodes: 5);
         cluster.StartAndElect();
@@ -767,7 +767,7 @@ public sealed class FormationTests
     }
 
     [Fact]
-    public void A_new_incarnation_that_has_not_answered_replaces_nobody()
+    public void A_new_incarnation_that_has_not_responded_replaces_nobody()
     {
         var cluster = new TestCluster(seed: 21, nodes: 3);
         TestNode leader = cluster.StartAndElect();

@@ -73,7 +73,7 @@ public sealed class LostNodeTests
     }
 
     [Fact]
-    public void A_live_process_whose_run_was_ended_opens_a_new_run_and_carries_out_its_requests_once()
+    public void A_live_process_whose_run_was_ended_opens_a_new_run_and_executes_its_requests_once()
     {
         TestNode node = _cluster.Follower;
         RunInfo run = RunOf(node);

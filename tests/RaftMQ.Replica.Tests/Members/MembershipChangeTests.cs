@@ -183,7 +183,7 @@ public sealed class MembershipChangeTests
     }
 
     [Fact]
-    public void A_removal_is_refused_if_too_few_of_the_remaining_voters_answer()
+    public void A_removal_is_refused_if_too_few_of_the_remaining_voters_respond()
     {
         TestCluster cluster = StartThreeOf(seed: 13, nodes: 3);
         TestNode[] followers = [.. cluster.Running.Where(node => node != cluster.Leader)];

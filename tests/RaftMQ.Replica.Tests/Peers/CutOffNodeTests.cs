@@ -247,7 +247,7 @@ public sealed class CutOffNodeTests
     }
 
     [Fact]
-    public void A_node_whose_reports_arrive_but_that_answers_no_heartbeats_loses_its_run()
+    public void A_node_whose_reports_arrive_but_that_acknowledges_no_heartbeats_loses_its_run()
     {
         // A learner behaves like this if it cannot receive, because a learner never forgets its leader.
         TestCluster cluster = Started();

@@ -135,7 +135,7 @@ public sealed class IdleClusterTests
     }
 
     [Fact]
-    public void A_late_answer_wakes_the_leader_so_that_it_measures_the_network_again()
+    public void A_late_response_wakes_the_leader_so_that_it_measures_the_network_again()
     {
         _cluster.Changes = message => message is RaftPeerMessage { Message: AppendEntriesResponse } ? [] : [message];
 

@@ -51,7 +51,7 @@ public sealed class ClientRequestsTests
     }
 
     [Fact]
-    public void A_cancelled_read_ends_at_once_and_gets_no_second_answer()
+    public void A_cancelled_read_ends_at_once_and_gets_no_second_response()
     {
         PendingRead<int> read = StartConfirmedRead(index: 5);
 
@@ -65,7 +65,7 @@ public sealed class ClientRequestsTests
     }
 
     [Fact]
-    public void A_served_read_gets_no_second_answer()
+    public void A_served_read_gets_no_second_response()
     {
         PendingRead<int> read = StartConfirmedRead(index: 5);
         Apply(5);

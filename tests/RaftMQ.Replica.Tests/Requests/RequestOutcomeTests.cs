@@ -16,7 +16,7 @@ public sealed class RequestOutcomeTests
     private static readonly QueueRequest PopOrders = Ask.Pop("orders");
 
     [Fact]
-    public void A_follower_answers_from_its_own_log()
+    public void A_follower_responds_from_its_own_log()
     {
         var cluster = new TestCluster(seed: 1, nodes: 3);
         cluster.StartAndElect();
@@ -178,7 +178,7 @@ public sealed class RequestOutcomeTests
     }
 
     [Fact]
-    public void A_late_answer_to_a_read_of_the_previous_process_serves_no_other_read()
+    public void A_late_response_to_a_read_of_the_previous_process_serves_no_other_read()
     {
         var cluster = new TestCluster(seed: 5, nodes: 3);
         cluster.StartAndElect();
@@ -258,7 +258,7 @@ public sealed class RequestOutcomeTests
     }
 
     [Fact]
-    public void A_stopping_leader_hands_over_and_answers_its_last_requests()
+    public void A_stopping_leader_hands_over_and_responds_to_its_last_requests()
     {
         var cluster = new TestCluster(seed: 13, nodes: 3);
         uint leader = cluster.StartAndElect().Id;

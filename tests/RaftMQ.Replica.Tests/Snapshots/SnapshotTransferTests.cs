@@ -75,7 +75,7 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
-    public void The_leader_answers_requests_while_it_sends_a_snapshot()
+    public void The_leader_serves_requests_while_it_sends_a_snapshot()
     {
         TestCluster cluster = WithOneBehind(seed: 4, pieceBytes: 3);
         cluster.Heal();

@@ -12,7 +12,7 @@ namespace RaftMQ.Server.Tests.Hosting;
 public sealed class LoopbackClientTests
 {
     [Fact]
-    public async Task A_node_on_the_IPv4_loopback_address_also_answers_on_the_IPv6_one()
+    public async Task A_node_on_the_IPv4_loopback_address_also_responds_on_the_IPv6_one()
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "there is no IPv6 here");
         int port;

@@ -41,7 +41,7 @@ public sealed class SharedPortTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_client_is_answered()
+    public async Task A_client_gets_a_response()
     {
         (await RawRequest.SendAsync(Address, RawRequest.Bytes("GET /status", []))).Status.ShouldBe(200);
     }
