@@ -42,7 +42,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly Inbox<ReplicaInput> _inbox = new();
     private readonly StatusPublisher _status;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly BodyBudget _popped;
+    private readonly BodyBudget _received;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
 
     /// <summary>
@@ -65,7 +65,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _network = network;
         _logger = logger;
         _report = report;
-        _popped = new BodyBudget(options.MaxReceivedBytes);
+        _received = new BodyBudget(options.MaxReceivedBytes);
         _status = new StatusPublisher(options.Node);
         Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
     }
@@ -110,7 +110,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             });
         }
 
-        BodyReservation? reservation = request.Kind == OperationKind.Receive ? new BodyReservation(_popped) : null;
+        BodyReservation? reservation = request.Kind == OperationKind.Receive ? new BodyReservation(_received) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
         ValueTask<OperationResult> result = PostLimitedAsync(operation, bytes, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
@@ -125,7 +125,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <inheritdoc/>
     public void Release(in OperationResult result) =>
-        _popped.Release(BodyBudget.CountedBytes(result.Messages.Sum(message => message.Delivery.Message.Length)));
+        _received.Release(BodyBudget.CountedBytes(result.Messages.Sum(message => message.Delivery.Message.Length)));
 
     /// <inheritdoc/>
     public string BeginReplies(Utf8Text name, Action<MessageContent> receive)

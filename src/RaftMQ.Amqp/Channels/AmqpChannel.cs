@@ -291,7 +291,7 @@ internal sealed class AmqpChannel
         Settlements.Send();
         if (!await _publishes.Publisher.FlushAsync())
         {
-            throw new OperationCanceledException("the client has gone during a pause");
+            throw new OperationCanceledException("the client has disconnected during a pause");
         }
 
         await Settlements.Returned;

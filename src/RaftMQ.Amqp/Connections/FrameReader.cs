@@ -64,7 +64,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                 return ValueTask.FromResult(false);
             },
             () => Task.CompletedTask);
-        return arguments ?? throw new IOException("the client has gone");
+        return arguments ?? throw new IOException("the client has disconnected");
     }
 
     /// <summary>Wakes the loop to close a channel, for an operator or after a consumer timeout. Thread-safe.</summary>

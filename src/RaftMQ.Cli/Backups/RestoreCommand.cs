@@ -27,7 +27,7 @@ internal static class RestoreCommand
             Required = true,
             HelpName = "DIR",
         };
-        Option<int?> node = SharedOptions.Number("--node", "Number of the node. [default: 1]", "NODE", int.MaxValue);
+        Option<int?> node = SharedOptions.Number("--node", "Id of the node. [default: 1]", "NODE", int.MaxValue);
         Option<string> client = SharedOptions.Client("Address of the node for clients.");
         client.DefaultValueFactory = _ => "127.0.0.1:8081";
         Option<string> peer = SharedOptions.Peer("Address of the node for other nodes.");

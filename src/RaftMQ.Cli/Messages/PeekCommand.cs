@@ -27,7 +27,7 @@ internal static class PeekCommand
             HelpName = "ready|held|delayed|parked",
             DefaultValueFactory = _ => "ready",
         };
-        Option<int?> most = SharedOptions.Number("--max", "The most messages. [default: 10]", "N", 100);
+        Option<int?> most = SharedOptions.Number("--max", "The maximum number of messages. [default: 10]", "N", 100);
         var command = new CommandWithExample(
             "peek", "Show messages of a queue. Nothing changes.", "raftmq peek jobs --state parked") { queue, state, most };
         return command.Runs(async call =>

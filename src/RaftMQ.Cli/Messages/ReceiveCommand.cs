@@ -15,7 +15,7 @@ internal static class ReceiveCommand
     {
         Argument<string> queue = ApiCommand.Queue();
         Option<int?> most = SharedOptions.Number(
-            "--max", "The most messages. [default: 1, or no limit with --follow]", "N", int.MaxValue);
+            "--max", "The maximum number of messages. [default: 1, or no limit with --follow]", "N", int.MaxValue);
         var follow = new Option<bool>("--follow") { Description = "Wait for more messages until Ctrl-C." };
         var keep = new Option<bool>("--keep") { Description = "Return the messages to the queue at the end." };
         var command = new CommandWithExample(

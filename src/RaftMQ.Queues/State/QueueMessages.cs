@@ -105,7 +105,7 @@ internal sealed class QueueMessages
 
         if (Holder.IsQueue(holder))
         {
-            CountHeldByNobody(holder, message, 1);
+            CountHeldByQueue(holder, message, 1);
         }
     }
 
@@ -127,7 +127,7 @@ internal sealed class QueueMessages
 
         if (Holder.IsQueue(stored.Holder))
         {
-            CountHeldByNobody(stored.Holder, stored.Message, -1);
+            CountHeldByQueue(stored.Holder, stored.Message, -1);
         }
     }
 
@@ -321,7 +321,7 @@ internal sealed class QueueMessages
     private static long BytesOf(long messages) =>
         (messages * Footprint.Message) + (Math.Min(messages, Footprint.EarlyMessages) * Footprint.EarlyMessage);
 
-    private void CountHeldByNobody(ulong holder, in Message message, int sign)
+    private void CountHeldByQueue(ulong holder, in Message message, int sign)
     {
         _heldByQueue[holder] += sign;
         _bodyBytes[holder] += sign * (long)message.BodyLength;

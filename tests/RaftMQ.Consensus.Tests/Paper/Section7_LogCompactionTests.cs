@@ -327,7 +327,7 @@ public sealed class Section7_LogCompactionTests
         follower.Receive(Replicates(S2, 1, At(3, 1), 3, Entry(4, 1)));
         follower.Sent<AppendEntriesResponse>().ShouldHaveSingleItem().ShouldBe(
             new AppendEntriesResponse(S1, S2, new Term(1), false, LogIndex.Zero, LogPosition.Zero, 0, true),
-            "the answer only confirms the heartbeat");
+            "the response only confirms the heartbeat");
         follower.Receive(Installs(S2, 1, At(3, 1), 0, 4));
         Responses(follower).ShouldHaveSingleItem().IsInstalled.ShouldBeFalse("the log is about to be replaced");
         follower.Receive(new TimeoutNow(S2, S1, new Term(1)));
@@ -527,7 +527,7 @@ public sealed class Section7_LogCompactionTests
         ulong after = leader.Ticks(HeartbeatTicks).Sent<InstallSnapshot>().ShouldHaveSingleItem().Number;
 
         leader.Responds(S3, Snapshot, 0, before);
-        leader.SnapshotLoads.ShouldBeEmpty("the answer is older than the piece");
+        leader.SnapshotLoads.ShouldBeEmpty("the response is older than the piece");
         leader.Responds(S3, Snapshot, 0, after, isBusy: true);
         leader.SnapshotLoads.ShouldBeEmpty("the disk is writing it");
         leader.Responds(S3, Snapshot, 0, after);

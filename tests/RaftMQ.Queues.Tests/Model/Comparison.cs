@@ -137,7 +137,8 @@ internal sealed class Comparison
         uint[] before = _ready;
         _ready = [.. Model.Queues
             .Where(queue => queue.HeldBy(0).Any() || queue.HeldBy(Holder.Isolated).Any()).Select(queue => queue.Id)];
-        SameItems("queues with messages for takes that are not reported", _ready.Except(before).Except(_results.ReadyQueues), []);
+        SameItems(
+            "queues with messages to receive that are not reported", _ready.Except(before).Except(_results.ReadyQueues), []);
     }
 
     /// <param name="view">What to compare of each message.</param>

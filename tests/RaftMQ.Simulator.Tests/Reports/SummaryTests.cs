@@ -62,7 +62,7 @@ public sealed class SummaryTests
                 options.Seed == 2 ? throw new InvalidOperationException("oh") : StubSimulations.Passing(options), "--seeds 1..3");
 
         exitCode.ShouldBe(1);
-        output.ShouldContain("FAILED  seed 2: defect: InvalidOperationException: oh");
+        output.ShouldContain("FAILED  seed 2: internal-error: InvalidOperationException: oh");
         Row(output, "runs").ShouldBe("3   of 3");
     }
 

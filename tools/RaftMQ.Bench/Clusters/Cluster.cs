@@ -50,7 +50,7 @@ internal sealed class Cluster : IDisposable
             cluster.WaitUntil(
                 views => views.Count == nodes && views.Any(view => view.Leads),
                 StartTimeout,
-                "every node answers and one leads");
+                "every node responds and one leads");
             return cluster;
         }
         catch
@@ -123,7 +123,7 @@ internal sealed class Cluster : IDisposable
         int status = connection.Exchange(HttpConnection.Request("PUT", "/v1/cluster/leader")).Status;
         if (status != 200)
         {
-            throw new BenchFailedException($"PUT /v1/cluster/leader was answered with {status}");
+            throw new BenchFailedException($"PUT /v1/cluster/leader returned {status}");
         }
     }
 
@@ -134,7 +134,7 @@ internal sealed class Cluster : IDisposable
         int status = connection.Exchange(HttpConnection.Request("PUT", "/topic", $$"""{"topic":"{{topic}}"}""")).Status;
         if (status is not (201 or 409))
         {
-            throw new BenchFailedException($"PUT /topic was answered with {status}");
+            throw new BenchFailedException($"PUT /topic returned {status}");
         }
     }
 

@@ -81,7 +81,7 @@ internal static class CatchUpCommand
             Rate(bytes, sequential),
             $"MB/s, the better of {Rates(bytes, before, after)}",
             "#,0.0");
-        report.Add("until it answers", "answersSeconds", ready.TotalSeconds, "s", "0.00");
+        report.Add("until it responds", "answersSeconds", ready.TotalSeconds, "s", "0.00");
         report.Add(
             "until it has applied all",
             "caughtUpSeconds",
@@ -89,7 +89,7 @@ internal static class CatchUpCommand
             $"s, for {Report.Mb(bytes)} of messages",
             "0.00");
         report.Add("catch-up", "catchUpMbPerSecond", Rate(bytes, caughtUp), "MB/s, from the start of its process", "#,0.0");
-        report.Add("  once it answered", "catchUpOnceAnsweringMbPerSecond", Rate(bytes, caughtUp - ready), "MB/s", "#,0.0");
+        report.Add("  once it responded", "catchUpOnceAnsweringMbPerSecond", Rate(bytes, caughtUp - ready), "MB/s", "#,0.0");
         report.Add("  / sequential write", "ratio", sequential / caughtUp, "times", "0.000");
         foreach (string line in follower.LinesAbout("snapshot"))
         {
@@ -110,7 +110,7 @@ internal static class CatchUpCommand
         follower.Start();
         using var progress = new Progress("catching up, entries", (long)target, () =>
             (long)(NodeView.Ask(follower.Port)?.AppliedIndex ?? 0));
-        nodes.Cluster.WaitUntil(_ => NodeView.Ask(follower.Port) is not null, Patience, "the follower answers");
+        nodes.Cluster.WaitUntil(_ => NodeView.Ask(follower.Port) is not null, Patience, "the follower responds");
         ready = Stopwatch.GetElapsedTime(began);
         nodes.Cluster.WaitUntil(
             _ => NodeView.Ask(follower.Port) is { } view && view.AppliedIndex >= target,

@@ -20,7 +20,7 @@ internal static class EchoCommand
         Option<int> port = SharedOptions.Bounded("--port", "Where it listens; 0 for any.", 0, 0, ushort.MaxValue);
         var command = new Command(
             "echo",
-            "Answer every request with an empty success, print the port, and end with standard input. "
+            "Respond to every request with an empty success, print the port, and end with standard input. "
             + "Used by `http` and `start`.")
         {
             port,

@@ -50,11 +50,11 @@ internal static class FailoverCommand
         var silent = new Option<bool>("--silent")
         {
             Description =
-                "Stop the leader first, so that its connections stay open and nobody answers, and kill it when another leads.",
+                "Stop the leader first, so that its connections stay open and get no response, and kill it when another leads.",
         };
         var orderly = new Option<bool>("--orderly")
         {
-            Description = "Stop the leader with SIGTERM, so that it hands over, and answers what it has begun.",
+            Description = "Stop the leader with SIGTERM, so that it hands over, and finishes its requests.",
         };
         var transfer = new Option<bool>("--transfer")
         {
@@ -135,7 +135,7 @@ internal static class FailoverCommand
         if (way is Way.Orderly or Way.Transfer)
         {
             report.Add(
-                way == Way.Orderly ? "of it until the process ended" : "of it until it was answered",
+                way == Way.Orderly ? "of it until the process ended" : "of it until the response",
                 "silenceOfTheEvent",
                 ofEvents);
             report.Add("in as long a time just before", "silenceBefore", before);

@@ -126,7 +126,7 @@ internal static class HttpCommand
         NodeView after = cluster.Leader();
         report.Add("PUT /message", "putMany", many);
         AddGroupCommit(report, before, after, warmUp + duration);
-        report.Row("", "closed loop: each connection sends its next request when it has its answer");
+        report.Row("", "closed loop: each connection sends its next request when it has its response");
     }
 
     /// <summary>Reports how many messages one log sync of the leader makes durable. The figure includes the warm-up.</summary>

@@ -36,7 +36,7 @@ internal static class LinksCommand
                     "one way",
                     "messagesPerSecond",
                     await MeasureThroughputAsync(duration),
-                    $"messages/s of {PayloadBytes} bytes, each answered",
+                    $"messages/s of {PayloadBytes} bytes, each echoed",
                     "#,0");
                 report.Save(arguments.GetValue(json));
             });

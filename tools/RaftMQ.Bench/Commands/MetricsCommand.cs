@@ -122,7 +122,7 @@ internal static class MetricsCommand
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://127.0.0.1:{port}/metrics{query}");
         using HttpResponseMessage response = _http.Send(request, HttpCompletionOption.ResponseHeadersRead);
         using Stream body = response.IsSuccessStatusCode ? response.Content.ReadAsStream()
-            : throw new BenchFailedException($"GET /metrics{query} was answered with {(int)response.StatusCode}");
+            : throw new BenchFailedException($"GET /metrics{query} returned {(int)response.StatusCode}");
         (byte[] buffer, long bytes) = (new byte[64 * 1024], 0);
         while (body.Read(buffer) is > 0 and var read)
         {

@@ -44,7 +44,7 @@ internal static class RestartCommand
         Option<string> server = SharedOptions.Server();
         Option<string> data = SharedOptions.Data();
         Option<string?> json = SharedOptions.Json();
-        var command = new Command("restart", "Kill a node with -9 and start it; measure how soon it is a member and answers.")
+        var command = new Command("restart", "Kill a node with -9 and start it; measure how soon it is a member and responds.")
         {
             passed, waiting, bytes, kills, connections, nodes, server, data, json,
         };
@@ -123,13 +123,13 @@ internal static class RestartCommand
             }
         }
 
-        Add(report, "  until it answers /status", $"{part.Key}AnswersSeconds", responses);
+        Add(report, "  until it serves /status", $"{part.Key}AnswersSeconds", responses);
         Add(report, "  until it is a member", $"{part.Key}MemberSeconds", members);
-        Add(report, "  until it answers a read", $"{part.Key}ReadSeconds", reads);
+        Add(report, "  until it serves a read", $"{part.Key}ReadSeconds", reads);
         TimeSpan slowest = reads.Max();
         report.Aim(
             part.Key,
-            $"member and answers in {part.Aim.TotalSeconds} s",
+            $"member and responds in {part.Aim.TotalSeconds} s",
             slowest < part.Aim,
             FormattableString.Invariant($"{slowest.TotalSeconds:0.00} s, the slowest of {kills}"));
     }

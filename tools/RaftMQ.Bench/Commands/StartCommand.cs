@@ -23,7 +23,7 @@ internal static class StartCommand
         Option<string> server = SharedOptions.Server();
         Option<string> data = SharedOptions.Data();
         Option<string?> json = SharedOptions.Json();
-        var command = new Command("start", "Measure how soon a node answers, beside an empty ASP.NET Core app.")
+        var command = new Command("start", "Measure how soon a node responds, beside an empty ASP.NET Core app.")
         {
             runs,
             server,
@@ -43,8 +43,8 @@ internal static class StartCommand
                 StartNode(arguments.GetRequiredValue(server), Path.Combine(folder.Path, $"run{run}"), responses, leads);
             }
 
-            report.Add("empty app, until it answers", "empty", empty);
-            report.Add("node, until it answers", "answers", responses);
+            report.Add("empty app, until it responds", "empty", empty);
+            report.Add("node, until it responds", "answers", responses);
             report.Add("  p50 / empty app", "ratio", responses.Percentile(0.5) / empty.Percentile(0.5), "times", "0.00");
             report.Add("node alone, until it leads", "leads", leads);
             report.Save(arguments.GetValue(json));

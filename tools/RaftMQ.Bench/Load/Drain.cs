@@ -91,7 +91,7 @@ internal static class Drain
                     Thread.Sleep(5);
                     break;
                 default:
-                    throw new BenchFailedException($"GET /message was answered with {response.Status}");
+                    throw new BenchFailedException($"GET /message returned {response.Status}");
             }
         }
     }

@@ -81,7 +81,7 @@ internal sealed class HttpConnection : IDisposable
         ReadOnlySpan<byte> head = _buffer.AsSpan(0, headEnd);
         if (!head.StartsWith("HTTP/1.1 "u8))
         {
-            throw new IOException("the answer is not HTTP/1.1");
+            throw new IOException("the response is not HTTP/1.1");
         }
 
         int status = int.Parse(head.Slice(9, 3), NumberStyles.None, CultureInfo.InvariantCulture);
@@ -127,7 +127,7 @@ internal sealed class HttpConnection : IDisposable
             const int LargestResponse = 16 * 1024 * 1024;
             if (_buffer.Length >= LargestResponse)
             {
-                throw new IOException("the answer is too large");
+                throw new IOException("the response is too large");
             }
 
             Array.Resize(ref _buffer, _buffer.Length * 2);
@@ -148,7 +148,7 @@ internal sealed class HttpConnection : IDisposable
         int at = head.IndexOf(name);
         if (at < 0)
         {
-            throw new IOException("the answer has no Content-Length");
+            throw new IOException("the response has no Content-Length");
         }
 
         ReadOnlySpan<byte> value = head[(at + name.Length)..];

@@ -77,11 +77,11 @@ internal sealed class QueueClient(int port) : IDisposable
             return response.Status is >= 200 and < 300
                 ? response.Body
                 : throw new BenchFailedException(
-                    $"{FirstLine(request)} was answered with {response.Status}: {Encoding.UTF8.GetString(response.Body.Span)}");
+                    $"{FirstLine(request)} returned {response.Status}: {Encoding.UTF8.GetString(response.Body.Span)}");
         }
         catch (Exception lost) when (lost is SocketException or IOException)
         {
-            throw new BenchFailedException($"{FirstLine(request)} got no answer: {lost.Message}");
+            throw new BenchFailedException($"{FirstLine(request)} got no response: {lost.Message}");
         }
     }
 

@@ -45,7 +45,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
             return true;
         }
 
-        return status == 0 ? false : throw new BenchFailedException($"PUT /message was answered with {status}");
+        return status == 0 ? false : throw new BenchFailedException($"PUT /message returned {status}");
     }
 
     /// <summary>Pops one message, unless the topic is empty.</summary>
@@ -56,7 +56,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
         {
             200 => 1,
             0 or 404 => 0,
-            _ => throw new BenchFailedException($"GET /message was answered with {status}"),
+            _ => throw new BenchFailedException($"GET /message returned {status}"),
         };
     }
 
@@ -85,7 +85,7 @@ internal sealed class TrafficLane(TrafficPlan plan) : IDisposable
 
             if (Stopwatch.GetElapsedTime(began) > Patience)
             {
-                string last = status is null ? "nobody listens" : $"the last answer was {status}";
+                string last = status is null ? "nobody listens" : $"the last status was {status}";
                 throw new BenchFailedException($"a request was refused for {Patience.TotalSeconds} s; {last}");
             }
 

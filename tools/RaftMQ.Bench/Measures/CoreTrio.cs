@@ -59,7 +59,7 @@ internal sealed class CoreTrio
             ProposeResult result = _leader.Core.Propose(_leader.Core.Log.LastTime, command);
             if (result.Outcome != ProposeOutcome.Proposed)
             {
-                throw new BenchFailedException($"a proposal was answered with {result.Outcome}");
+                throw new BenchFailedException($"a proposal returned {result.Outcome}");
             }
         }
 

@@ -85,7 +85,7 @@ internal sealed class PairedCpu(string topic, int connections, TimeSpan duration
         {
             if (connection.ReadResponse().Status is not 200 and var status)
             {
-                throw new BenchFailedException($"a publish was answered with {status}");
+                throw new BenchFailedException($"a publish returned {status}");
             }
         }
     }

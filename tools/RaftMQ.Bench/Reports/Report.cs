@@ -65,7 +65,7 @@ internal sealed class Report
         if (load.Errors > 0)
         {
             IEnumerable<string> others = load.Statuses.Select(pair =>
-                pair.Key == 0 ? $"{pair.Value} connections lost" : $"{pair.Value} answered {pair.Key}");
+                pair.Key == 0 ? $"{pair.Value} connections lost" : $"{pair.Value} with status {pair.Key}");
             Row("", string.Join(", ", others));
         }
 

@@ -118,7 +118,7 @@ internal sealed class Members(SimulatedCluster cluster, Journal journal)
             ChangeOutcome? outcome = request.HasEnded ? request.Result.Outcome : null;
             if (outcome == ChangeOutcome.Refused || (outcome != ChangeOutcome.Done && attemptsLeft == 0))
             {
-                string why = outcome == ChangeOutcome.Refused ? "the leader refuses" : "no leader with a majority answers";
+                string why = outcome == ChangeOutcome.Refused ? "the leader refuses" : "no leader with a majority responds";
                 journal.Add(NoteKind.Fault, $"The operator cannot {change}: {why}.");
             }
             else if (outcome != ChangeOutcome.Done)

@@ -114,5 +114,6 @@ internal abstract class Playback
     }
 
     /// <summary>Reports an exception as a failure of the simulation, as the simulator does.</summary>
-    protected void ReportInternalError(Exception e) => Cluster.Findings.Report("defect", $"{e.GetType().Name}: {e.Message}");
+    protected void ReportInternalError(Exception e) =>
+        Cluster.Findings.Report("internal-error", $"{e.GetType().Name}: {e.Message}");
 }

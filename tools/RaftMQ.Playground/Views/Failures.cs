@@ -44,7 +44,7 @@ internal static class Failures
         "I19" => "A majority without faults makes progress, and a leader without a majority steps down",
         "I20" => "A start loses no durable data without reporting it",
         "I21" => "Memory use is limited",
-        "I22" => "Every client gets an answer, and no unexpected exception occurs",
+        "I22" => "Every client gets a response, and no unexpected exception occurs",
         "I24" => "The cluster version rises only when all members support the new version",
         "I25" => "A node stops serving before others get the messages of its consumers",
         _ => null,

@@ -73,7 +73,7 @@ internal static class LogCheck
         Refusal expected = messages is null ? Refusal.NoSuchQueue : Refusal.None;
         return StaleRead(operation, earlier)
             ?? (messages > 0 || result.Reply.Refusal != expected
-                ? Wrong(operation, messages is null ? "there was no such queue" : $"the queue had {messages} messages for takes")
+                ? Wrong(operation, messages is null ? "there was no such queue" : $"the queue had {messages} messages to receive")
                 : null);
     }
 

@@ -8,9 +8,6 @@ internal sealed class Elections(Findings findings)
     private readonly Dictionary<(ServerId Voter, ulong Term), ServerId> _votes = [];
     private readonly Dictionary<ulong, ServerId> _leaders = [];
 
-    /// <summary>The highest term that had a leader.</summary>
-    public ulong HighestLed { get; private set; }
-
     /// <summary>The leader of a term, or null if no leader was seen.</summary>
     public ServerId? LeaderOf(ulong term) => _leaders.TryGetValue(term, out ServerId leader) ? leader : null;
 
@@ -33,7 +30,6 @@ internal sealed class Elections(Findings findings)
     public void RecordLeader(ServerId leader, Term term)
     {
         findings.Checks++;
-        HighestLed = Math.Max(HighestLed, term.Value);
         if (!_leaders.TryAdd(term.Value, leader) && _leaders[term.Value] != leader)
         {
             findings.Report("I1", $"server {leader} is the leader of term {term}, and so is {_leaders[term.Value]}");

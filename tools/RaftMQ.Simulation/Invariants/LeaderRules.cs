@@ -93,7 +93,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         if (!observed.Leader!.HasMajority(core.Membership!, observed.Server, observed.Ticks, within))
         {
             cluster.Findings.Report(
-                "I19", $"{observed.Server} has led term {core.CurrentTerm} for {within} ticks without answers of a majority");
+                "I19", $"{observed.Server} has led term {core.CurrentTerm} for {within} ticks without responses from a majority");
         }
     }
 

@@ -94,7 +94,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
         }
         else if (before is not null && IsLive(before))
         {
-            findings.Report("I15", $"entry {machine.LastIndex} hands out a held message: {receipt} of queue {delivery.Queue}");
+            findings.Report("I15", $"entry {machine.LastIndex} delivers a held message: {receipt} of queue {delivery.Queue}");
         }
 
         Lease lease = same ?? Add(delivery, receipt);

@@ -125,7 +125,7 @@ internal sealed class LivenessPhase
         yield return Expect(HasLeader, TimeoutsToALeader, "no leader");
         yield return Expect(() => !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "a request does not end");
         _cluster.Clients.BeginProbes(ForwardsToLeader ? _staying.Select(node => node.Id) : [Probe.Leader]);
-        yield return Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request is not answered");
+        yield return Expect(() => _cluster.Clients.Probes.Left == 0, TimeoutsToTheEnd, "a request gets no response");
         _cluster.Clients.BeginDrain();
         yield return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty");
         yield return Expect(() => _newcomers.TrueForAll(IsVoter), TimeoutsToTheEnd, "a new node is not a voter");

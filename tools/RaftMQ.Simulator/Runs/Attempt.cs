@@ -7,7 +7,7 @@ namespace RaftMQ.Simulator.Runs;
 internal static class Attempt
 {
     /// <summary>The invariant name that is reported for an unexpected exception.</summary>
-    public const string InternalError = "defect";
+    public const string InternalError = "internal-error";
 
     public static SimulationResult Make(Func<SimulationOptions, SimulationResult> make, SimulationOptions options)
     {
