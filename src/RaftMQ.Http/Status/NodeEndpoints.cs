@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 

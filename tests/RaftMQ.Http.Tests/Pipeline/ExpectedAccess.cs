@@ -1,5 +1,3 @@
-using RaftMQ.Testing.Http;
-
 namespace RaftMQ.Http.Tests.Pipeline;
 
 /// <summary>

@@ -8,7 +8,6 @@ using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Consumers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;
-using RaftMQ.Testing.Requests;
 using Refusal = RaftMQ.Queues.Results.Refusal;
 
 namespace RaftMQ.Testing.Http;

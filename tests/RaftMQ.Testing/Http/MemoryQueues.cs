@@ -5,7 +5,6 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
-using RaftMQ.Testing.Requests;
 
 namespace RaftMQ.Testing.Http;
 
