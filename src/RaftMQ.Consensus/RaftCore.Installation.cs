@@ -181,7 +181,7 @@ public sealed partial class RaftCore
     private void TickReception()
     {
         _reception?.Tick();
-        if (_reception?.StalledTicks >= _options.SnapshotPatienceTicks)
+        if (_reception?.StalledTicks >= _options.SnapshotTimeoutTicks)
         {
             _reception = null;
         }

@@ -10,9 +10,9 @@ public sealed partial class RaftCore
 {
     /// <summary>
     /// The maximum time for which the leader keeps the entries after a snapshot for a follower that is catching up. The unit is
-    /// <see cref="RaftOptions.SnapshotPatienceTicks"/>.
+    /// <see cref="RaftOptions.SnapshotTimeoutTicks"/>.
     /// </summary>
-    private const int MaxCatchUpPatiences = 15;
+    private const int MaxCatchUpTimeouts = 15;
 
     private readonly List<SnapshotLoad> _snapshotLoads = [];
     private LogPosition _newestSnapshot;
@@ -46,7 +46,7 @@ public sealed partial class RaftCore
     /// <summary>
     /// While leading: whether a follower still needs entries that the newest snapshot covers. If so, the caller delays the next
     /// snapshot, because that snapshot would cause the entries to be deleted. A follower that has made no progress for
-    /// <see cref="RaftOptions.SnapshotPatienceTicks"/> is ignored.
+    /// <see cref="RaftOptions.SnapshotTimeoutTicks"/> is ignored.
     /// </summary>
     public bool FollowerNeedsOlderLog
     {
@@ -54,7 +54,7 @@ public sealed partial class RaftCore
         {
             foreach (PeerProgress peer in _peers)
             {
-                bool catchesUp = peer.Mode != PeerMode.Snapshot && peer.StalledTicks < _options.SnapshotPatienceTicks;
+                bool catchesUp = peer.Mode != PeerMode.Snapshot && peer.StalledTicks < _options.SnapshotTimeoutTicks;
                 if (catchesUp && peer.RemovedAt is null && peer.MatchIndex < _newestSnapshot.Index)
                 {
                     return true;
@@ -201,8 +201,8 @@ public sealed partial class RaftCore
         if (peer.Transfer is { } transfer && peer.MatchIndex < _log.Last.Index)
         {
             peer.CatchesUpFrom = transfer.Snapshot;
-            int patience = _options.SnapshotPatienceTicks;
-            peer.CatchUpTicks = Math.Clamp(transfer.Ticks, patience, MaxCatchUpPatiences * patience);
+            int timeout = _options.SnapshotTimeoutTicks;
+            peer.CatchUpTicks = Math.Clamp(transfer.Ticks, timeout, MaxCatchUpTimeouts * timeout);
         }
     }
 
@@ -214,13 +214,13 @@ public sealed partial class RaftCore
         if (peer.Transfer is { } transfer)
         {
             transfer.Ticks++;
-            peer.Transfer = ++transfer.StalledTicks >= _options.SnapshotPatienceTicks ? null : transfer;
+            peer.Transfer = ++transfer.StalledTicks >= _options.SnapshotTimeoutTicks ? null : transfer;
         }
 
         if (peer.CatchesUpFrom is { } from)
         {
             bool isThere = peer.MatchIndex >= (_newestSnapshot == from ? _log.Last.Index : _newestSnapshot.Index);
-            bool isGivenUp = --peer.CatchUpTicks <= 0 || peer.SilentTicks >= _options.SnapshotPatienceTicks;
+            bool isGivenUp = --peer.CatchUpTicks <= 0 || peer.SilentTicks >= _options.SnapshotTimeoutTicks;
             peer.CatchesUpFrom = isThere || isGivenUp ? null : from;
         }
     }

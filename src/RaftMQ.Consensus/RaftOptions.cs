@@ -71,7 +71,7 @@ public sealed record RaftOptions
     /// How long a snapshot transfer may stall before it is aborted. At least 1; the default is 50 times the shortest election
     /// timeout. The disk must be able to write a piece, or to install a whole snapshot, in this time.
     /// </summary>
-    public int SnapshotPatienceTicks
+    public int SnapshotTimeoutTicks
     {
         get => field > 0 ? field : 50 * ElectionTimeoutTicks;
         init;

@@ -13,7 +13,7 @@ public sealed class HttpService : IHttpLoad
     public HttpService(MessageBroker broker, ClientConnections connections)
     {
         (Access, Connections) = (broker, connections);
-        Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientPatience);
+        Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientTimeout);
         Lists = new ListGate(connections.Options);
         broker.Monitor.Http = this;
     }

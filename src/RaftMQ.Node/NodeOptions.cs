@@ -9,7 +9,7 @@ public sealed record NodeOptions
 {
     private const int WaitWindowMs = 30_000;
     private const int RecoveryMs = 4_000;
-    private const int SnapshotPatienceMs = 20_000;
+    private const int SnapshotTimeoutMs = 20_000;
 
     /// <summary>The id of this node.</summary>
     public required NodeId Node { get; init; }
@@ -66,7 +66,7 @@ public sealed record NodeOptions
         {
             WaitWindowTicks = Replica.Raft.TicksOf(WaitWindowMs),
             RecoveryTicks = Math.Max(Replica.Raft.TicksOf(RecoveryMs), 4 * Replica.Raft.HeartbeatTicks),
-            SnapshotPatienceTicks = Replica.Raft.TicksOf(SnapshotPatienceMs),
+            SnapshotTimeoutTicks = Replica.Raft.TicksOf(SnapshotTimeoutMs),
             TailBytes = Wal.TailBytes,
         },
     };

@@ -144,7 +144,7 @@ internal sealed class TestCluster
     }
 
     /// <summary>Advances time until a leader no longer keeps its log for an unreachable follower.</summary>
-    public void PassSnapshotPatience() => Pass(new RaftOptions { Self = default, Seed = 0 }.SnapshotPatienceTicks + 1);
+    public void PassSnapshotTimeout() => Pass(new RaftOptions { Self = default, Seed = 0 }.SnapshotTimeoutTicks + 1);
 
     /// <summary>Lets ticks pass until a condition is true.</summary>
     public void Until(Func<bool> condition, int atMostTicks = 3_000)

@@ -50,7 +50,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         }
 
         screen.Stopping();
-        using CancellationTokenRegistration impatience = stop.KillRequested.Register(screen.KillingNodes);
+        using CancellationTokenRegistration onKill = stop.KillRequested.Register(screen.KillingNodes);
         await Task.WhenAll(_removals.Concat(_nodes.Values.Select(node => StopAsync(node, stop.KillRequested))));
         screen.Stopped(_killed);
         return ExitCode.Ok.Value;

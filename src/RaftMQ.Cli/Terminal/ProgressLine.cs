@@ -11,7 +11,7 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
     private const string EraseLine = "\r\u001b[K";
     private const double BytesPerMebibyte = 1024 * 1024;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly long _begin = time.GetTimestamp();
@@ -20,7 +20,7 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
     public void Report(RecoveryProgress progress)
     {
         TimeSpan elapsed = time.GetElapsedTime(_begin);
-        if (elapsed < Patience || elapsed - _shown < ProgressInterval)
+        if (elapsed < InitialDelay || elapsed - _shown < ProgressInterval)
         {
             return;
         }

@@ -71,16 +71,16 @@ public sealed class ClientConnections(HttpOptions options)
     /// <summary>Responds to the first request of a connection over the limit.</summary>
     public async Task RefuseAsync(ConnectionContext connection)
     {
-        using var patience = new CancellationTokenSource(HttpLimits.RefusalPatience);
-        using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
+        using var timeout = new CancellationTokenSource(HttpLimits.RefusalTimeout);
+        using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         try
         {
             // Read the request first. Closing a socket with unread bytes resets the connection, and the response may be lost.
-            ReadResult read = await _silent.ReadAsync(connection, patience.Token);
+            ReadResult read = await _silent.ReadAsync(connection, timeout.Token);
             byte[] response = IsLivenessProbe(read.Buffer) ? Alive.ToArray() : Refusal(IsOfTheCourse(read.Buffer));
             connection.Transport.Input.AdvanceTo(read.Buffer.End);
             connection.Transport.Output.Write(response);
-            await connection.Transport.Output.FlushAsync(patience.Token);
+            await connection.Transport.Output.FlushAsync(timeout.Token);
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException or ConnectionAbortedException)
         {

@@ -59,7 +59,7 @@ public static class HttpLimits
     public const int LargestBodyBytes = 2 * MessageBroker.MaxRequestBytes;
 
     /// <summary>The time that a connection over the limit gets to send its request and to read the refusal.</summary>
-    public static readonly TimeSpan RefusalPatience = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan RefusalTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a body may be slower than <see cref="HttpOptions.MinDataBytesPerSecond"/>.</summary>
     public static readonly TimeSpan DataRateGrace = TimeSpan.FromSeconds(5);

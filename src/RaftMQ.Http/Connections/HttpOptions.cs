@@ -33,5 +33,5 @@ public sealed record HttpOptions
     public int MaxLists { get; init; } = 16;
 
     /// <summary>How long a slow client may keep a list or a large body in memory while other requests need that memory.</summary>
-    public TimeSpan SlowClientPatience { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan SlowClientTimeout { get; init; } = TimeSpan.FromSeconds(5);
 }

@@ -18,7 +18,7 @@ public sealed class SilentConnections(Func<int> max)
     /// </summary>
     /// <exception cref="OperationCanceledException">No bytes arrived in time.</exception>
     /// <exception cref="IOException">The connection has ended, or was evicted.</exception>
-    public async ValueTask<ReadResult> ReadAsync(ConnectionContext connection, CancellationToken patience)
+    public async ValueTask<ReadResult> ReadAsync(ConnectionContext connection, CancellationToken timeout)
     {
         PipeReader input = connection.Transport.Input;
         if (input.TryRead(out ReadResult read))
@@ -27,7 +27,7 @@ public sealed class SilentConnections(Func<int> max)
         }
 
         using UnfinishedHandshakes.Entry counted = Add(connection);
-        return await input.ReadAsync(patience);
+        return await input.ReadAsync(timeout);
     }
 
     /// <summary>Counts a connection as silent until <paramref name="serve"/> has ended.</summary>

@@ -18,7 +18,7 @@ internal sealed class ListGate(HttpOptions options)
         {
             string user = context.Caller().Login.User;
             await _places.EnterAsync(user, context.RequestAborted);
-            ListPlace.Attach(context, _places, user, options.SlowClientPatience);
+            ListPlace.Attach(context, _places, user, options.SlowClientTimeout);
         }
     }
 }

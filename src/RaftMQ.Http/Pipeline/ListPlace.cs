@@ -12,18 +12,18 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
 {
-    private const int ChecksPerPatience = 10;
+    private const int ChecksPerTimeout = 10;
 
     private readonly HttpContext _context;
     private readonly IHttpResponseBodyFeature _body;
     private readonly Turns _places;
     private readonly string _user;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private TimeSpan _waited;
 
-    private ListPlace(HttpContext context, Turns places, string user, TimeSpan patience)
+    private ListPlace(HttpContext context, Turns places, string user, TimeSpan timeout)
     {
-        (_context, _places, _user, _patience) = (context, places, user, patience);
+        (_context, _places, _user, _timeout) = (context, places, user, timeout);
         _body = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
     }
 
@@ -36,9 +36,9 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
     PipeWriter IHttpResponseBodyFeature.Writer => this;
 
     /// <summary>Attaches a place that the user has just acquired to a request.</summary>
-    public static void Attach(HttpContext context, Turns places, string user, TimeSpan patience)
+    public static void Attach(HttpContext context, Turns places, string user, TimeSpan timeout)
     {
-        var place = new ListPlace(context, places, user, patience);
+        var place = new ListPlace(context, places, user, timeout);
         context.Features.Set(place);
         context.Features.Set<IHttpResponseBodyFeature>(place);
     }
@@ -84,11 +84,11 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
         (long began, TimeSpan earlier) = (Stopwatch.GetTimestamp(), _waited);
         while (!flush.IsCompleted)
         {
-            await ((Task)flush).WaitAsync(_patience / ChecksPerPatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)flush).WaitAsync(_timeout / ChecksPerTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             TimeSpan stalled = Stopwatch.GetElapsedTime(began);
             _waited = earlier + stalled;
-            if (_waited >= _patience && _places.WhoWaitsFor(_user) is var (sameUser, otherUser)
-                && (otherUser || (sameUser && stalled >= _patience)))
+            if (_waited >= _timeout && _places.WhoWaitsFor(_user) is var (sameUser, otherUser)
+                && (otherUser || (sameUser && stalled >= _timeout)))
             {
                 _context.Abort();
             }

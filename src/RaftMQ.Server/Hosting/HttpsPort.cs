@@ -42,13 +42,13 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
     {
         try
         {
-            using var patience = new CancellationTokenSource(ClientTls.HandshakeTimeout);
-            ReadResult read = await connection.Transport.Input.ReadAsync(patience.Token);
+            using var timeout = new CancellationTokenSource(ClientTls.HandshakeTimeout);
+            ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
             bool isTls = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first) && !char.IsAsciiLetter((char)first);
             connection.Transport.Input.AdvanceTo(isTls ? read.Buffer.Start : read.Buffer.End);
             if (!isTls)
             {
-                await connection.Transport.Output.WriteAsync(first == 0 ? default : UseHttps, patience.Token);
+                await connection.Transport.Output.WriteAsync(first == 0 ? default : UseHttps, timeout.Token);
                 return;
             }
         }
@@ -62,8 +62,8 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
 
     private async Task MarkAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        using var patience = new CancellationTokenSource(2 * HttpLimits.RefusalPatience);
-        using CancellationTokenRegistration end = patience.Token.Register(() => connection.Abort());
+        using var timeout = new CancellationTokenSource(2 * HttpLimits.RefusalTimeout);
+        using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         connection.Features.Set(new OverLimit());
         await _overLimit.ServeAsync(connection, next);
     }

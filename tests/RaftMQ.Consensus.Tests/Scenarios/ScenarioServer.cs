@@ -41,7 +41,7 @@ internal sealed class ScenarioServer
             HeartbeatTicks = 2,
             MaxAppendEntries = _cluster.MaxAppendEntries,
             MaxSnapshotPieceBytes = 4,
-            SnapshotPatienceTicks = 20,
+            SnapshotTimeoutTicks = 20,
         };
         Core = new RaftCore(options, Disk.Recovered());
         Core.OnSnapshotSaved(Disk.NewestSnapshot);

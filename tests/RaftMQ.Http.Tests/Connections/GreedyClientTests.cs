@@ -14,8 +14,8 @@ public sealed class GreedyClientTests : IAsyncDisposable
 {
     private const int Bindings = 100;
 
-    private static readonly HttpOptions _patient = new() { MaxLists = 2, SlowClientPatience = TimeSpan.FromHours(1) };
-    private static readonly HttpOptions _impatient = _patient with { SlowClientPatience = TimeSpan.FromMilliseconds(200) };
+    private static readonly HttpOptions _patient = new() { MaxLists = 2, SlowClientTimeout = TimeSpan.FromHours(1) };
+    private static readonly HttpOptions _impatient = _patient with { SlowClientTimeout = TimeSpan.FromMilliseconds(200) };
 
     private readonly List<TcpClient> _clients = [];
     private readonly CancellationTokenSource _limit = new(TimeSpan.FromSeconds(120));

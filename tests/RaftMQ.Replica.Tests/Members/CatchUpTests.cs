@@ -203,7 +203,7 @@ public sealed class CatchUpTests
                 .Reply.Refusal.ShouldBe(Refusal.None);
             if (i == 150)
             {
-                cluster.PassSnapshotPatience();
+                cluster.PassSnapshotTimeout();
             }
         }
 

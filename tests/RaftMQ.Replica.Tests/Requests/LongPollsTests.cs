@@ -264,7 +264,7 @@ public sealed class LongPollsTests
             cluster.Do(leader, Ask.Publish("invoices", "another"u8));
         }
 
-        cluster.PassSnapshotPatience();
+        cluster.PassSnapshotTimeout();
         cluster.Do(leader, Ask.Publish("invoices", "the last"u8));
         cluster.Heal();
         cluster.Until(() => poll.HasEnded);

@@ -96,7 +96,7 @@ public sealed class ChangedSnapshotTests
         TestNode leader = cluster.StartAndElect();
         TestNode follower = cluster.Follower;
         follower.Kill();
-        cluster.PassSnapshotPatience();
+        cluster.PassSnapshotTimeout();
         cluster.Do(leader.Id, Ask.Create("orders"));
         cluster.Do(leader.Id, Ask.Create("empty"));
         for (int i = 0; i < 60; i++)

@@ -487,7 +487,7 @@ public sealed class SnapshotTransferTests
 
             if (i == 150)
             {
-                cluster.PassSnapshotPatience();
+                cluster.PassSnapshotTimeout();
             }
         }
 

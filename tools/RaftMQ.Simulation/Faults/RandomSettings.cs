@@ -166,7 +166,7 @@ internal sealed class RandomSettings
         TailBytes = Vary(8 * 1024 * 1024, 0, 100, 2_000),
         MaxPendingReads = Vary(65_536, 1, 3),
         MaxSnapshotPieceBytes = Vary(1024 * 1024, 20, 300, 5_000),
-        SnapshotPatienceTicks = Vary(0, 40, 200),
+        SnapshotTimeoutTicks = Vary(0, 40, 200),
     };
 
     /// <summary>

@@ -8,8 +8,8 @@ namespace RaftMQ.Http.Pipeline;
 /// refused.
 /// </summary>
 /// <param name="limit">The maximum number of bytes for all requests together. A request that is alone may exceed it.</param>
-/// <param name="patience">How long a request may keep its memory before it can be aborted for another user.</param>
-internal sealed class BodyMemory(long limit, TimeSpan patience)
+/// <param name="timeout">How long a request may keep its memory before it can be aborted for another user.</param>
+internal sealed class BodyMemory(long limit, TimeSpan timeout)
 {
     private readonly HashSet<Share> _shares = [];
     private readonly Dictionary<string, long> _ofUsers = [];
@@ -37,7 +37,7 @@ internal sealed class BodyMemory(long limit, TimeSpan patience)
 
             // Abort the largest slow request of any user that has more memory than this user. This must happen inside the lock:
             // once a request has released its share, its HttpContext may be reused for another request.
-            _shares.Where(other => _ofUsers[other.User] > kept && Stopwatch.GetElapsedTime(other.Began) >= patience)
+            _shares.Where(other => _ofUsers[other.User] > kept && Stopwatch.GetElapsedTime(other.Began) >= timeout)
                 .MaxBy(other => other.Bytes)?.Context.Abort();
             return false;
         }

@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Pipeline;
 internal static class UnreadBody
 {
     /// <summary>The timeout for draining. Kestrel waits 5 seconds more, and then closes the connection.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// If a part of the request body has not arrived yet, completes the response and then drains the rest of the body.
@@ -39,7 +39,7 @@ internal static class UnreadBody
             }
 
             await context.Response.CompleteAsync();
-            using var limit = new CancellationTokenSource(Patience);
+            using var limit = new CancellationTokenSource(DrainTimeout);
             ReadResult read;
             do
             {
