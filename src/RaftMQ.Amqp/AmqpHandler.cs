@@ -11,7 +11,7 @@ namespace RaftMQ.Amqp;
 public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogger logger) : ConnectionHandler
 {
     /// <summary>
-    /// The number of clients from which <see cref="StopAsync"/> uses its full time. With fewer clients, the shutdown is shorter
+    /// With at least this many clients, <see cref="StopAsync"/> uses its full time. With fewer clients, the shutdown is shorter
     /// in proportion.
     /// </summary>
     private const int ManyClients = 100;
@@ -42,7 +42,7 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
             }
         }
 
-        // Closes the clients that have connected meanwhile.
+        // Closes the clients that have connected while the earlier clients were being closed.
         await _stopping.CancelAsync();
     }
 

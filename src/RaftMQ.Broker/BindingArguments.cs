@@ -27,8 +27,8 @@ public static class BindingArguments
         && match.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x");
 
     /// <summary>
-    /// Whether a binding with an invalid <c>x-match</c> is refused for that reason: its source is a headers exchange, and its
-    /// target exists. If the source or the target is missing, the client gets that error instead.
+    /// Whether a binding with an invalid <c>x-match</c> is refused because of the x-match. This is the case if its source is a
+    /// headers exchange, and its target exists. If the source or the target is missing, the client gets that error instead.
     /// </summary>
     internal static bool IsRefused(QueueEngine state, in Binding bind) =>
         state.FindExchange(bind.VirtualHost, bind.Exchange)?.Settings.Type == ExchangeType.Headers

@@ -20,7 +20,7 @@ public sealed class ClientCounts
     public Func<ClientKey, Task<ClientUse>> AskOtherNodes { get; set; } = _ => Task.FromResult(default(ClientUse));
 
     /// <summary>Adds an amount to the counts of a key. A negative amount frees the resource.</summary>
-    /// <returns>The counts on this node afterwards.</returns>
+    /// <returns>The counts on this node after the addition.</returns>
     public ClientUse Add(ClientKey key, long amount)
     {
         lock (_gate)

@@ -45,8 +45,8 @@ public sealed partial class MessageBroker
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
 
     /// <summary>
-    /// The latest period in which this node was not cut off, because leaders confirmed that they hear it; null before the first
-    /// period.
+    /// The latest period in which this node could serve clients, because leaders kept confirming contact with it; null before the
+    /// first period.
     /// </summary>
     public ServingPeriod? Serving => Node.Status.Serving;
 
@@ -65,8 +65,8 @@ public sealed partial class MessageBroker
     internal ScanLimiter Scans { get; } = new();
 
     /// <summary>
-    /// Limits the messages in flight that were published as part of a list. A new list waits while its user has 4,000 such
-    /// messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
+    /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000
+    /// such messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
     /// </summary>
     internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
 

@@ -72,7 +72,7 @@ public static class Outcomes
         Advice = $"create it with PUT /v1/vhosts/{Uri.EscapeDataString(name)}",
     };
 
-    /// <summary>The problem of a message that is too large for the cluster.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a message whose body exceeds the cluster's size limit.</summary>
     /// <param name="limit">The maximum size of a body, in bytes.</param>
     /// <param name="queue">The target queue; empty if the message goes to an exchange.</param>
     public static Problem MessageTooLarge(long limit, QueueName queue) => OfTheCluster(

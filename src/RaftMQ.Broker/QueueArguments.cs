@@ -15,8 +15,10 @@ public static class QueueArguments
     /// </summary>
     /// <param name="flags">AMQP's flags. The owner is the session id for an exclusive queue, otherwise 0.</param>
     /// <param name="defaultType">The default queue type of the virtual host.</param>
-    /// <param name="fault">Why RabbitMQ would refuse to create this queue, or null. With a fault, the operation only confirms an
-    /// existing queue, and the caller reports the fault if the queue does not exist.</param>
+    /// <param name="fault">
+    /// Why RabbitMQ would refuse to create this queue, or null. If there is a fault, the operation cannot create the queue, and
+    /// succeeds only if the queue exists. Otherwise the caller reports the fault.
+    /// </param>
     /// <exception cref="ProblemException">The type is unknown, or the arguments are too long.</exception>
     public static DeclareQueue Read(
         QueueName name, FieldTable arguments, (bool Durable, bool AutoDelete, uint Owner) flags, QueueType defaultType,

@@ -27,7 +27,7 @@ internal sealed class BackgroundTimer(long startMs)
     /// <summary>How long the thread waits for work, in milliseconds.</summary>
     public int WaitMs => _ticksOwed > 0 ? 0 : _isIdle ? IdleMs : TickMs;
 
-    /// <summary>Advances the timer. The disk thread must call this method after each wait.</summary>
+    /// <summary>Advances the timer. The disk thread must call this method after each wait for work.</summary>
     /// <param name="hasWork">Whether there is work besides the background tick.</param>
     /// <returns>Whether a background tick is due.</returns>
     public bool Update(long nowMs, bool hasWork)

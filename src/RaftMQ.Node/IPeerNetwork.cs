@@ -13,12 +13,13 @@ public interface IPeerEvents
     /// Called when a member, or another node of the same cluster, has introduced itself in a handshake. The connection may still
     /// be refused.
     /// </summary>
-    /// <param name="peer">Its cluster, node and incarnation.</param>
+    /// <param name="peer">The peer's cluster, node and incarnation.</param>
     /// <param name="address">The peer's own address as host:port, if the peer has connected to this node and sent one.</param>
     void OnPeerMet(ServerIdentity peer, string? address);
 
     /// <summary>
-    /// Called when a node was refused that belongs to no cluster and is not a known member. An operator may add that node soon.
+    /// Called when this node has refused an unknown node: a node that belongs to no cluster and is not a member. An operator may
+    /// add that node soon.
     /// </summary>
     /// <param name="understands">The cluster versions that the node's program supports.</param>
     void OnStranger(NodeId node, ClusterVersions understands);

@@ -37,8 +37,9 @@ internal sealed class Inbox<T>(bool isUrgent = true)
 
     /// <summary>Adds an item. It blocks only while the owner swaps two queues.</summary>
     /// <param name="bytes">The size of the item, if <see cref="Bytes"/> is used.</param>
-    /// <param name="wakes">Whether the item wakes the owner. If not, the owner takes it with the next item, or when the wait
-    /// ends.</param>
+    /// <param name="wakes">
+    /// Whether the item wakes the owner. If not, the owner takes the item together with the next item, or when the wait ends.
+    /// </param>
     public void Post(T item, int bytes = 0, bool wakes = true)
     {
         bool wake;

@@ -4,7 +4,7 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Node;
 
-/// <summary>The settings of a node. Those of its replica, its Raft core and its log are nested records.</summary>
+/// <summary>The settings of a node. The settings of its replica, its Raft core and its log are nested records.</summary>
 public sealed record NodeOptions
 {
     private const int WaitWindowMs = 30_000;

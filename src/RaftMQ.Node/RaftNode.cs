@@ -189,7 +189,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    /// <summary>Stops the node. Requests in flight still get their results. It takes about three seconds at most.</summary>
+    /// <summary>Stops the node. Requests in flight still get their results. Stopping takes about three seconds at most.</summary>
     /// <param name="handOver">Whether a leader first transfers its leadership to another node.</param>
     public async Task StopAsync(bool handOver)
     {
@@ -237,8 +237,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
             return;
         }
 
-        // Drop batches above the limit, because the other nodes together may send more than fits into memory. The senders retry
-        // dropped batches. A batch is always accepted if no other batch waits.
+        // Drop a batch if the waiting batches would exceed the limit, because the other nodes together may send more than fits
+        // into memory. The senders retry dropped batches. A batch is always accepted if no other batch waits.
         int bytes = message is BatchMessage batch ? batch.Entry.Length : 0;
         long waiting = _inbox.Bytes;
         bool fits = bytes == 0 || waiting == 0 || waiting + bytes <= _options.MaxRequestBytes;
@@ -255,8 +255,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     {
         long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
 
-        // Cap the counted size. So a request that is larger than the limit is accepted if it is the only request, and it does not
-        // use the part of the limit that is kept for other virtual hosts.
+        // Count at most the share of one virtual host. So an oversized request is accepted if it is the only request. It also
+        // does not use the part of the limit that is kept for other virtual hosts.
         bytes = (int)Math.Min(bytes, SharedLimit.ShareOf(_options.MaxRequestBytes, 0));
         NodeLimit exceeded = Enter(host, bytes);
         try
@@ -347,8 +347,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     }
 
     /// <summary>
-    /// Waits for the end of the recovery, and then posts the request. While the log is read, no replica handles requests or their
-    /// deadlines. The timeout is the same as for a request that waits for a leader.
+    /// Waits for the end of the recovery, and then posts the request. This method enforces the timeout, because no replica checks
+    /// deadlines while the log is read. The timeout is the same as for a request that waits for a leader.
     /// </summary>
     private async ValueTask<TResult> PostAfterRecoveryAsync<TResult>(
         PendingRequest<TResult> request, CancellationToken cancellation)

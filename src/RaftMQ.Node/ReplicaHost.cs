@@ -105,7 +105,7 @@ internal sealed class ReplicaHost : IReplicaPorts
             }
             finally
             {
-                // The log thread stops first, so that the other disk thread still gets its messages.
+                // The log thread stops first, so that the other disk thread still receives the log thread's last messages.
                 _log.Stop();
                 _disk.Stop();
                 _diskWorker.Dispose();

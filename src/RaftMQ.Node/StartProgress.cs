@@ -59,7 +59,7 @@ public sealed class StartProgress(TimeProvider time, Action<string> say)
         _counted = applied.Value;
         if (!_hasBegun)
         {
-            // Measure the speed from the first applied entry. Until then, the node only waited for a leader.
+            // Measure the speed from the first applied entry. Before that entry, the node only waited for a leader.
             (_begin, _first, _hasBegun) = (time.GetTimestamp(), applied.Value, true);
         }
         else if (IsReplaying && IsDue(out double seconds))

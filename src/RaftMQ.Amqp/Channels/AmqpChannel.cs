@@ -270,7 +270,7 @@ internal sealed class AmqpChannel
             case AmqpMethod.BasicPublish:
                 return _publishes.BeginAsync(ref arguments);
             case AmqpMethod.AccessRequest:
-                // AMQP 0-8 had tickets, and some clients still ask for one.
+                // Some clients still ask for an access ticket of AMQP 0-8. Reply with a dummy ticket.
                 Reply(AmqpMethod.AccessRequestOk, writer => writer.Short(1));
                 return ValueTask.CompletedTask;
             case AmqpMethod.BasicAck or AmqpMethod.BasicNack or AmqpMethod.BasicReject:

@@ -54,7 +54,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     public void Add(SettleOutcome outcome, List<UnsettledMessage> messages)
     {
-        // Add before Reserve, so that the rollback after a refusal finds the messages.
+        // Add the messages before reserving memory: if the reservation is refused, the rollback must find them in the list.
         _settled.AddRange(messages.Select(message => (outcome, message)));
         Reserve((long)messages.Count * SettlementBytes);
     }

@@ -249,8 +249,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);
         frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Connection.MaxFrameBytes);
 
-        // Tags must rise in the order of sending. Otherwise an acknowledgement of all messages up to a tag would remove
-        // a message that the client has not seen.
+        // Delivery tags must increase in the order of sending. Otherwise an acknowledgement of all messages up to a tag would
+        // remove a message that the client has not seen.
         (uint queue, Receipt receipt) = (message.Delivery.Queue, message.Receipt);
         channel.Connection.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextGetTag(queue, receipt, needsNoAck)));
         if (needsNoAck)

@@ -57,7 +57,10 @@ internal sealed class PublishMethods : IPublishListener
     /// <summary>The highest tag that the next <c>basic.ack</c> will confirm; 0 if there is nothing to confirm.</summary>
     private ulong _dueTag;
 
-    /// <summary>Whether a message got neither an ack nor a nack. A later ack would wrongly include that message.</summary>
+    /// <summary>
+    /// Whether a message got neither an ack nor a nack. If so, a later ack for multiple messages would wrongly confirm that
+    /// message too.
+    /// </summary>
     private bool _hasGap;
 
     public PublishMethods(AmqpChannel channel, ChannelTransaction transaction)
@@ -252,8 +255,8 @@ internal sealed class PublishMethods : IPublishListener
     }
 
     /// <summary>
-    /// Submits a message whose body came in several frames. The body counts in the channel's memory until the broker's limit on
-    /// publishes in flight counts it.
+    /// Submits a message whose body came in several frames. The body counts in the channel's memory until the message enters the
+    /// broker's window of publishes in flight.
     /// </summary>
     private async ValueTask SendPartsAsync(ValueTask collected)
     {
@@ -302,7 +305,7 @@ internal sealed class PublishMethods : IPublishListener
 
     private byte[] KeepLarge(ReadOnlySpan<byte> properties)
     {
-        // Only large properties are reserved, which can fail. Properties of a usual size are never refused.
+        // Reserve memory only for large properties, because a reservation can fail. Properties of a usual size are never refused.
         if (properties.Length > BodyBudget.SmallBytes)
         {
             _channel.Memory.Reserve(properties.Length);

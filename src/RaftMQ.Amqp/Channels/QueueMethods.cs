@@ -62,7 +62,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         }
 
-        // The declaration has succeeded, even if the queue has expired or was deleted since.
+        // The declaration has succeeded, even if the queue has expired or was deleted after the declaration.
         QueueInfo? queue = isPseudoQueue ? null
             : isPassive ? await RequireAsync(name)
             : await Session.FindQueueAsync(name);

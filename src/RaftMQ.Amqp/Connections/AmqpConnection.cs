@@ -308,8 +308,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     }
 
     /// <summary>
-    /// Sends <c>connection.close</c>. With the code 320, waits briefly for the pending confirms first. Otherwise the client would
-    /// publish those messages again.
+    /// Sends <c>connection.close</c>. With the code 320 (connection-forced), waits briefly for the pending confirms first.
+    /// Otherwise the client would publish those messages again.
     /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
@@ -341,7 +341,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
         await _closing;
 
-        // The connection is lost if the client did not close it. These two codes are excluded: they are not the client's fault.
+        // The connection is lost if the client did not close it. A close with one of the two reply codes below does not count as
+        // a loss, because it is not the client's fault.
         bool isLost = _frames.LastMethod == AmqpMethod.None
             && _closedWith is not (ReplyCode.ConnectionForced or ReplyCode.ResourceError);
         if (isLost)

@@ -26,7 +26,7 @@ internal sealed class ClientLimits
     /// nodes never both admit a client to the last free slot. If neither the user nor the virtual host has a limit, no other node
     /// is asked.
     /// </summary>
-    /// <exception cref="AmqpException">A limit is reached. Then nothing is counted.</exception>
+    /// <exception cref="AmqpException">A limit is reached. The new connection or channel is not counted.</exception>
     public async ValueTask AddAsync(BrokerSession session, Resource resource)
     {
         ClientKey key = KeyOf(session, resource);

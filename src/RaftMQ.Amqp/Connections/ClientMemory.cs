@@ -175,7 +175,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
                     return;
                 }
 
-                // Reserved memory alone may fill the share, and the next small reply must not evict a client then. So evict only
+                // Reservations alone may fill the share. In that case, one small reply must not cause an eviction. So evict only
                 // if the added memory is more than 1/16 of the share.
                 while (_host is { } host && !_isEvicted && CountedOf(_added) > 0
                     && host.Use.Staying > memory.ShareOf(host) && host.Use.Added > memory.ShareOf(host) / 16
@@ -302,7 +302,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
 
         internal void Change(long added, long reserved, long leased)
         {
-            // IsScarce reads the totals without the lock, so they change in one step.
+            // IsScarce reads the totals without the lock, so each total must change in one step.
             long before = OwnBytes + _leased;
             long addedBefore = CountedOf(_added);
             (_added, _reserved, _leased) = (_added + added, _reserved + reserved, _leased + leased);

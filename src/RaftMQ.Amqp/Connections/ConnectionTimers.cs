@@ -13,8 +13,8 @@ internal sealed class ConnectionTimers : IAsyncDisposable
     private const int TicksPerPublishLimit = 10;
 
     /// <summary>
-    /// The next check for consumer timeouts is delayed by one tick for every so many unsettled messages, because a check reads
-    /// all of them.
+    /// The number of unsettled messages that delays the next check for consumer timeouts by one tick. A check reads all unsettled
+    /// messages, so checks must be less frequent when there are many.
     /// </summary>
     private const int MessagesPerTimeoutTick = 20_000;
 
@@ -94,8 +94,8 @@ internal sealed class ConnectionTimers : IAsyncDisposable
                 continue;
             }
 
-            // While publishes are paused, the node may not read, and acknowledgements may wait in the socket. So the age of a
-            // message counts only from the time at which the node began to read again.
+            // While publishes are paused, the node may stop reading the socket, and acknowledgements may wait in the socket. So
+            // the age of a message counts only from the time at which the node began to read again.
             long readSinceMs = _connection.Session.LastUnreadMs;
             List<(ushort Channel, uint Queue, long AgeMs)> oldest = [];
             int messages = 0;
@@ -124,7 +124,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
         {
             if (ageMs > timeoutMs)
             {
-                // The first two sentences are the same as in RabbitMQ, because people search for them.
+                // The first two sentences of the error text are the same as in RabbitMQ, because users search for that text.
                 _frames.RequestClose(
                     channel,
                     $"delivery acknowledgement on channel {channel} timed out. Timeout value used: {timeoutMs} ms. "

@@ -269,7 +269,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
         {
             if (!connection.HasEnded && _channels.TryGetValue(number, out AmqpChannel? channel))
             {
-                // Not connection-forced (320): clients would take that code for the end of the whole connection.
+                // Do not use the code connection-forced (320) here: clients would assume that the whole connection is closed.
                 await channel.EndAsync();
                 channel.Close(new AmqpException(ReplyCode.PreconditionFailed, reason), AmqpMethod.None);
             }

@@ -61,7 +61,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
         await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
-        // The memory of large frames is counted for a virtual host, so they are allowed only after connection.open.
+        // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
         connection.Memory.Open(connection.Session.VirtualHost.Id);
         connection.MaxFrameBytes = maxFrameBytes;
     }

@@ -11,8 +11,8 @@ namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
 /// The replies and deliveries for a client, in order. Any thread may add to the outbox, and one loop writes it to the socket in
-/// pieces. Everything counts in the connection's memory. While memory is scarce, a slow client keeps no payloads: they are loaded
-/// from the log again.
+/// pieces. All items count in the connection's memory. While memory is scarce, the outbox of a slow client drops its payloads,
+/// and later loads them from the log again.
 /// </summary>
 internal sealed class Outbox(ClientMemory.Account memory)
 {
@@ -55,7 +55,9 @@ internal sealed class Outbox(ClientMemory.Account memory)
     private readonly List<object?> _taken = [];
     private int _next;
 
-    /// <summary>The number of bytes of the current reply or body that are written; null before its first frame.</summary>
+    /// <summary>
+    /// The number of bytes of the current reply or body that have been written so far; null before its first frame.
+    /// </summary>
     private int? _offset;
     private int _unflushedBytes;
     private (long Replies, long Messages, long Payloads) _sentBytes;
@@ -406,8 +408,8 @@ internal sealed class Outbox(ClientMemory.Account memory)
 
     private void OnAllWritten()
     {
-        // An eviction discards the send buffer, so the messages do not count as written then. The end of the session returns them
-        // to their queues.
+        // An eviction discards the send buffer, so the messages of an evicted client do not count as written. The end of the
+        // session returns them to their queues.
         if (!IsBroken || !memory.IsEvicted)
         {
             _taken.ForEach(static item => (item as ConsumerMessage)?.OnWritten());

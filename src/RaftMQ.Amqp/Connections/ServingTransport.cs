@@ -8,8 +8,8 @@ using RaftMQ.Node;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>
-/// Closes the port while the node is cut off. A refusal within AMQP is not enough: RabbitMQ.Client and most load balancers try
-/// the next address only if they get no TCP connection.
+/// Closes the port while the node is cut off from the leader. A refusal within AMQP is not enough: RabbitMQ.Client and most load
+/// balancers try the next address only if they get no TCP connection.
 /// </summary>
 internal sealed class ServingTransport(IConnectionListenerFactory transport, MessageBroker broker, ILogger logger)
     : IConnectionListenerFactory

@@ -14,7 +14,10 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Allows two list requests at a time, because their replies are large and share the peer links with Raft.</summary>
+    /// <summary>
+    /// Allows only two requests for a connection list at a time, because their replies are large and share the peer links with
+    /// Raft.
+    /// </summary>
     private readonly SemaphoreSlim _lists = new(2);
 
     public async Task<ConnectionList> ListAsync(string search, int offset, int limit, CancellationToken cancellation)
@@ -67,8 +70,8 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 /// <summary>Lists and closes the AMQP connections of this node, on behalf of any node.</summary>
 internal sealed class NodeConnections(IQueueService queues, ClientDirectory clients, uint node)
 {
-    // These limits truncate the channel list and the names in the report of a connection. Clients choose both, and a reply must
-    // fit into one peer message.
+    // These limits truncate the channel list and the names in the report of a connection. Clients choose the number of channels
+    // and the names, and a reply must fit into one peer message.
     private const int MaxChannels = 100;
     private const int MaxCharacters = 200;
 

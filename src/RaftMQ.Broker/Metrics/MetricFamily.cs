@@ -29,8 +29,8 @@ internal sealed class MetricFamily(Instrument instrument)
     }
 
     /// <summary>
-    /// Writes all series. An observable instrument then forgets its series, so that a series that it no longer reports is not
-    /// written again.
+    /// Writes all series. For an observable instrument, also clears the series. So a series that the instrument no longer reports
+    /// is not written again.
     /// </summary>
     public void Write(IBufferWriter<byte> output)
     {

@@ -34,8 +34,8 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     public PublishWindow Window => budget.Window;
 
     /// <summary>
-    /// The last known <see cref="VirtualHostInfo.Epoch"/>. A publish with a stale epoch is refused, and is then retried with the
-    /// current epoch.
+    /// The last known <see cref="VirtualHostInfo.Epoch"/>. The epoch of the virtual host is sent with each publish. A publish
+    /// with a stale epoch is refused, and is then retried with the current epoch.
     /// </summary>
     public uint Epoch { get; set; }
 

@@ -67,8 +67,8 @@ internal sealed class PublishWindow(int maxCount, long maxBytes)
                 WakeFirst(first.Sender);
             }
 
-            // If space in the reserve was freed, offer it first to the senders that found the reserve full. Any other sender
-            // tries the reserve only when one of its own lists leaves.
+            // If space in the reserve was freed, offer that space first to the senders that found the reserve full. Any other
+            // sender tries the reserve only when one of its own lists of messages is no longer in flight.
             for (int i = hasOvertaken ? _turnedAway.Count : 0; i > 0; i--)
             {
                 Sender other = _turnedAway.Dequeue();

@@ -67,7 +67,7 @@ public sealed class Publisher
     {
         ValueTask check = _session.CheckPublishAsync(message);
 
-        // Other publishers may have filled the pause buffer since the caller read MustWait.
+        // Other publishers may have filled the pause buffer after the caller read MustWait.
         return check.IsCompletedSuccessfully && !_pause.IsBufferFull ? CollectAsync(message) : CollectLaterAsync(check, message);
     }
 
@@ -159,7 +159,8 @@ public sealed class Publisher
     {
         if (list.Chain!.IsBroken)
         {
-            // A broken chain means that earlier messages are paused. This list must wait behind them.
+            // The PublishChain is broken, which means that earlier messages are paused. This list must wait behind those
+            // messages.
             _pause.Count((long)PausedPublishes.BytesOfEach(list) * list.ListCount);
             _pending.Writer.TryWrite(new PendingList(list, default, IsSubmitted: false));
             return;
@@ -352,7 +353,7 @@ public sealed class Publisher
             return list.ListCount;
         }
 
-        // Some message was not stored. Only in this case is the list decoded again, to report each message by itself.
+        // At least one message was not stored, so decode the list again and report each message separately.
         int place = 0;
         foreach (Request request in RequestList.Read(list.Encoded))
         {
@@ -394,8 +395,8 @@ public sealed class Publisher
     }
 
     /// <summary>
-    /// A list whose results are not reported yet. It is a class to save memory: each publisher's channel has room for 32 lists,
-    /// which needed 9 KiB as structs.
+    /// A list whose results are not reported yet. This type is a class to save memory: each publisher's channel has 32 slots for
+    /// lists, which would need 9 KiB with a struct.
     /// </summary>
     /// <param name="IsSubmitted">False if the list arrived during a pause. The list then has no result.</param>
     private sealed record PendingList(QueueRequest Request, ValueTask<OperationResult> Result, bool IsSubmitted);

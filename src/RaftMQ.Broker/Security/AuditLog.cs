@@ -24,7 +24,7 @@ public sealed partial class AuditLog
 
     /// <summary>
     /// The rate limit for refusals of unknown users. Existing users have a separate limit, so that a flood of unknown user names
-    /// does not hide attacks on them.
+    /// does not hide attacks on existing users.
     /// </summary>
     private readonly LogLimiter _ofStrangers;
     private readonly LogLimiter _ofUsers;

@@ -79,8 +79,10 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
     }
 
     /// <summary>Records that the node begins to verify a password. Call <see cref="EndGuess"/> afterwards.</summary>
-    /// <returns>False if too many other verifications have begun since <see cref="WaitForOpenGuessesAsync"/>. The caller must
-    /// then wait again.</returns>
+    /// <returns>
+    /// False if too many other verifications have begun after <see cref="WaitForOpenGuessesAsync"/>. The caller must then wait
+    /// again.
+    /// </returns>
     /// <exception cref="ProblemException">There were too many failures.</exception>
     public bool TryBeginGuess(IPAddress address, string user)
     {

@@ -15,8 +15,8 @@ namespace RaftMQ.Broker.Security;
 internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordHash, AuditLog audit)
 {
     /// <summary>
-    /// How long a node trusts its state after it was last caught up. A node that is cut off, or replays its log, may still know
-    /// users that were removed.
+    /// How long a node trusts its state after the node was last caught up with the leader. A node that is cut off, or replays its
+    /// log, may still know users that were removed.
     /// </summary>
     private const int TrustedMs = 1_000;
 

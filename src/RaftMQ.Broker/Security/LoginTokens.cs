@@ -48,7 +48,8 @@ internal sealed class LoginTokens(MessageBroker access)
     {
         if (caller.Login.TokenId is { } id && TokenText.IsOfLogin(id))
         {
-            // Take turns, or thousands of concurrent requests could each submit the deletion of the same token.
+            // Run one request of a user at a time. Otherwise thousands of concurrent requests could each submit the deletion of
+            // the same token.
             using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(caller.Login.User, cancellation);
             await SubmitAsync(caller, new DeleteToken(id), cancellation);
         }

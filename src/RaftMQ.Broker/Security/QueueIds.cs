@@ -57,7 +57,8 @@ internal sealed class QueueIds(KnownAccounts accounts)
             state => (ids.ToDictionary(id => id, state.NameOf), state.NextQueueId), cancellation);
         if (ids.Any(id => id >= next && names[id] is null))
         {
-            // No queue has had this id yet. Refuse it: another user's new queue could get the id before the request is executed.
+            // No queue has had this id yet. Refuse the receipt: another user's new queue could get the id before the request is
+            // executed.
             throw new ProblemException(new Problem(Reason.BadReceipt, "its queue has never existed"));
         }
 

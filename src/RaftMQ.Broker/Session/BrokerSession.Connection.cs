@@ -68,7 +68,7 @@ public sealed partial class BrokerSession
     /// Replaces an expiring token with a new token. For the guest and for a password login, which do not expire, any secret is
     /// accepted and ignored, as in RabbitMQ.
     /// </summary>
-    /// <returns>False if the secret belongs to another user. The login stays unchanged then.</returns>
+    /// <returns>False if the secret belongs to another user. In that case the login stays unchanged.</returns>
     public async Task<bool> RenewLoginAsync(string secret)
     {
         if (Caller.Login.Method is LoginMethod.Guest or LoginMethod.Password)

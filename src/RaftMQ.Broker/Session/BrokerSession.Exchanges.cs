@@ -70,8 +70,8 @@ public sealed partial class BrokerSession
     {
         await RequireVisibleAsync(virtualHost);
 
-        // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the binding is deleted
-        // by then, so the operation cannot be built again and compared with the first request.
+        // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the first request has
+        // deleted the binding, so the operation cannot be built again and compared with the first request.
         byte[] clientKey = StoredKeyOf(key);
         byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);

@@ -245,12 +245,13 @@ public sealed partial class BrokerSession
             QueueRequest request = Encode(messages[i].ToOperation(), KeyOfMessage(storedKey, i));
             await Caller.RequireAsync(request, Aborted);
 
-            // An unconfirmed publish is not marked with its connection. So the node treats all unconfirmed publishes as if they
-            // came from one client, and keeps their order across connections.
+            // A publish that needs no confirm is not marked with its connection. So the node treats all publishes without
+            // confirms as if they came from one client, and keeps their order across connections.
             requests[i] = Caller.AsSender(isConfirmed ? FromConnection(request) : request);
         }
 
-        // Without a leader the list will fail soon. It then skips the wait, so that it does not queue behind other failing lists.
+        // A list of several messages waits for its turn, but only if there is a leader. Without a leader the list will fail soon,
+        // and should not wait behind other failing lists.
         bool needsTurn = requests.Length > 1 && Node.Status.Leader is not null;
         if (needsTurn)
         {
@@ -332,7 +333,7 @@ public sealed partial class BrokerSession
         OperationResult result = await SubmitAsync(receive with { WaitMs = options.WaitMs }, end.Token);
         if (result.Outcome == RequestOutcome.OutcomeUnknown)
         {
-            // Skip the permission check: a refusal would wrongly claim that nothing was received.
+            // Skip the permission check here: a refusal would wrongly tell the client that nothing was received.
             return result;
         }
 

@@ -142,7 +142,7 @@ public sealed partial class BrokerSession
         Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal)
     {
         // After this linearizable read, the local state is new enough, and the scan can read locally. So a scan never waits for a
-        // leader while other scans wait for it.
+        // leader while it blocks other scans.
         ReadResult<bool> current = await Node.ReadAsync(static _ => true, Aborted);
         ValueOf(current);
         if (isLarge)

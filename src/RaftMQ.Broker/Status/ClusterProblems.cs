@@ -153,8 +153,8 @@ public static class ClusterProblems
             return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
         }
 
-        // One missed reply does not prove that a member is down. If there is a leader, trust its view of which members are
-        // silent.
+        // One missed reply does not prove that a member is down. If there is a leader, trust the leader's view of which members
+        // are silent.
         if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
         {
             return (
@@ -188,7 +188,8 @@ public static class ClusterProblems
     }
 
     /// <summary>
-    /// Whether the reporting node has a link to a member. It knows the member's supported versions only while the link exists.
+    /// Whether the reporting node has a link to a member. The reporting node knows the member's supported versions only while the
+    /// link exists.
     /// </summary>
     private static bool IsLinked(ClusterMember member, ClusterReport report) =>
         member.Node == report.Node || member.NewestClusterVersion is not null;

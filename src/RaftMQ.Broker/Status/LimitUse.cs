@@ -21,8 +21,8 @@ internal sealed record LimitUse(
     private const double Nearly = 0.9;
 
     /// <summary>
-    /// A limit of space counts as reached when less than 1/100 of it is free, because one publish may need much space. This
-    /// constant is the divisor.
+    /// The divisor for the minimum free part of a space limit. The limit counts as reached when less than 1/100 of the space is
+    /// free, because one publish may need much space.
     /// </summary>
     private const int SmallestFreePart = 100;
 

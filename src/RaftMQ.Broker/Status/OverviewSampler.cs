@@ -25,7 +25,8 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
     private Task<OverviewSample>? _latest;
 
     /// <summary>
-    /// When the latest sample read the queues. Until that read has finished, the time at which the sample began.
+    /// The time at which the latest sample read the queues. Until that read has finished, the value is the start time of the
+    /// sample.
     /// </summary>
     private long _latestTimestamp;
 

@@ -60,8 +60,8 @@ public static partial class QueueProblems
     }
 
     /// <summary>
-    /// For each kind of problem, reports the worst queues one by one. If more queues have the problem, adds a line with the
-    /// total.
+    /// For each kind of problem, returns one entry for each of the queues with the most affected messages. If more queues have
+    /// the problem than are listed, adds one entry with the total number of queues.
     /// </summary>
     internal static IEnumerable<OverviewProblem> Summarize(IReadOnlyList<HostSurvey> hosts)
     {
@@ -94,7 +94,10 @@ public static partial class QueueProblems
             Vhost: hostName, Queue: queue);
     }
 
-    /// <summary>Quotes a name for a shell: clients choose the names, and an operator pastes the advice.</summary>
+    /// <summary>
+    /// Quotes a name for a shell. This prevents command injection: clients choose the names, and an operator pastes the suggested
+    /// command into a shell.
+    /// </summary>
     internal static string Quoted(string name) =>
         name.All(character => char.IsAsciiLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '/')
             ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";

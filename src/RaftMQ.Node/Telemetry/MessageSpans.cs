@@ -11,8 +11,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>
-/// Adds the spans of this node to the trace of a message, if its publisher has sampled it. The spans are made afterwards from
-/// recorded times, so the replica's thread does no work for them.
+/// Adds the spans of this node to the trace of a message, if its publisher has sampled the trace. The spans are created after the
+/// message was handled, from recorded times, so the replica's thread does no work for them.
 /// </summary>
 public static class MessageSpans
 {

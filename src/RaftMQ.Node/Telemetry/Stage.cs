@@ -9,7 +9,7 @@ internal enum Stage
     /// <summary>From the arrival until the replica's thread takes the request.</summary>
     Queue,
 
-    /// <summary>From then until the request's batch is appended to the log of this node.</summary>
+    /// <summary>From the end of the previous stage until the request's batch is appended to the log of this node.</summary>
     Append,
 
     /// <summary>From the append until the entry is on the disk of this node.</summary>

@@ -119,8 +119,8 @@ internal sealed class StageTimer
         }
         else if (_replicated.Last != _appended.Last)
         {
-            // Only a leader knows which entries the followers have. Skip the entries so far, so that this node measures only its
-            // own entries when it becomes leader.
+            // Only a leader knows which entries the followers have. Mark all current entries as not measured. If this node
+            // becomes leader, it then measures only the entries that it appends itself.
             _replicated.Record(_appended.Last, 0);
         }
     }
@@ -142,7 +142,9 @@ internal sealed class StageTimer
         }
     }
 
-    /// <summary>The last entry that so many followers have that they form a majority together with the leader.</summary>
+    /// <summary>
+    /// The highest log index that is replicated on enough followers to form a majority together with the leader.
+    /// </summary>
     private LogIndex ReplicatedIndex()
     {
         Membership members = _core.Membership!;
