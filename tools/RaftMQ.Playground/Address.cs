@@ -11,8 +11,8 @@ internal sealed record Address
     public const int MaxInitialNodes = 7;
 
     /// <summary>
-    /// The maximum position in a story or in free play: one hour. A limit is needed because their clusters never stop, and the
-    /// playground reaches a position by replaying from the start.
+    /// The latest time that an address can name in a story or in free play: one hour. A limit is needed because these clusters
+    /// never stop, and the playground reaches a time by replaying from the start.
     /// </summary>
     private const long LatestPositionUs = 3_600_000_000;
 

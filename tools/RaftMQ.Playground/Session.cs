@@ -112,8 +112,8 @@ public sealed class Session
     }
 
     /// <summary>
-    /// Returns the current frame as JSON. While the page is playing, returns an empty string if only the time has changed since
-    /// the last call.
+    /// Returns the current frame as JSON. Returns an empty string if the page is playing and only the time has changed since the
+    /// last call.
     /// </summary>
     /// <param name="isPaused">
     /// Whether the page is paused. The frame includes the trace only if the page is paused or the cluster has stopped.

@@ -6,8 +6,8 @@ using RaftMQ.Bench.Load;
 namespace RaftMQ.Bench.Clusters;
 
 /// <summary>
-/// The cluster under load. Either it is already running, or the benchmark starts it with `raftmq dev` and deletes its data
-/// afterwards.
+/// The cluster under load. The benchmark either uses a running cluster, or starts a cluster with `raftmq dev` and deletes its
+/// data at the end.
 /// </summary>
 internal sealed class Cluster : IDisposable
 {

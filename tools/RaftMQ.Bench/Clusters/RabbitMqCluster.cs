@@ -45,7 +45,7 @@ internal sealed class RabbitMqCluster : IBrokerCluster
     {
         var cluster = new RabbitMqCluster(server, folder);
 
-        // A quorum queue gets replicas only on the nodes that have already joined.
+        // Declare the queue only after all nodes are up, because a quorum queue gets replicas only on nodes that have joined.
         cluster.WaitUntil(cluster.AllListen, "all nodes of RabbitMQ listen");
         await using AmqpClient declaring = await AmqpClient.ConnectAsync(cluster.AmqpPorts[0], IBrokerCluster.Queue);
         return cluster;
@@ -64,7 +64,7 @@ internal sealed class RabbitMqCluster : IBrokerCluster
 
     public void Dispose()
     {
-        // The data is deleted next, so a slow graceful shutdown is not needed.
+        // Kill the nodes. A slow graceful shutdown is not needed, because the data is deleted next.
         Array.ForEach(_nodes, node => node.Kill());
         _portMapper.Kill();
     }

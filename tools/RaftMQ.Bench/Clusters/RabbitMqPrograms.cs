@@ -48,8 +48,8 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
     public ChildProcess StartNode(string name, string folder, int distributionPort) =>
         Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
         {
-            // With this variable, the script replaces itself with the Erlang VM, so the process id stays the same. The script
-            // then omits its usual VM arguments, so they are passed above.
+            // With this variable, the start script replaces itself with the Erlang VM, so the process id stays the same. In this
+            // mode the script omits its usual VM arguments, so another variable passes these arguments.
             ["RABBITMQ_ALLOW_INPUT"] = "true",
             ["RABBITMQ_NODENAME"] = name,
             ["RABBITMQ_DIST_PORT"] = $"{distributionPort}",

@@ -17,7 +17,9 @@ internal sealed class CompareBenchmark(ComparisonTable table, string data, TimeS
 
     private static readonly TimeSpan FillTimeout = TimeSpan.FromMinutes(30);
 
-    /// <summary>The wait before idle processor time is measured. Both brokers finish their start-up work in this time.</summary>
+    /// <summary>
+    /// The time to wait before measuring idle processor time. Both brokers finish their start-up work in this time.
+    /// </summary>
     private TimeSpan Settling => 12 * duration;
 
     /// <summary>The time without load before the memory use is measured.</summary>

@@ -7,10 +7,10 @@ using RaftMQ.Bench.Reports;
 namespace RaftMQ.Bench.Commands;
 
 /// <summary>
-/// <c>failover</c>: kills the leader repeatedly under load, and measures the time without acknowledged writes. Afterwards every
+/// <c>failover</c>: kills the leader repeatedly under load, and measures the time without acknowledged writes. At the end, every
 /// acknowledged message must be popped exactly once. <c>--silent</c> suspends the leader, and kills it only when another node
-/// leads. <c>--orderly</c> stops the leader with SIGTERM, and <c>--transfer</c> transfers leadership. With these two options, no
-/// request may fail on a node that keeps running.
+/// leads. <c>--orderly</c> stops the leader with SIGTERM, and <c>--transfer</c> transfers leadership. With <c>--orderly</c> or
+/// <c>--transfer</c>, no request may fail on a node that keeps running.
 /// </summary>
 internal static class FailoverCommand
 {

@@ -97,8 +97,8 @@ internal static class NeighboursCommand
     }
 
     /// <summary>
-    /// Publishes at a fixed rate until the token is cancelled. Latency is measured from the scheduled time of each publish, so a
-    /// stall of the server shows in every publish that the stall delays.
+    /// Publishes at a fixed rate until the token is cancelled. Latency is measured from the scheduled time of each publish, and
+    /// not from the time of sending. So a stall of the server raises the latency of every publish that had to wait.
     /// </summary>
     private static LatencyHistogram Publish(int port, CancellationToken end)
     {

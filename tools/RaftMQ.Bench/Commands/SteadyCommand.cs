@@ -15,7 +15,8 @@ internal static class SteadyCommand
     private const long AimBytes = 300_000_000;
 
     /// <summary>
-    /// The maximum backlog, in MB, for which <see cref="AimBytes"/> is checked. That target assumes a nearly empty queue.
+    /// The maximum backlog, in MB, for which the size target <see cref="AimBytes"/> is checked. The target assumes a nearly empty
+    /// queue.
     /// </summary>
     private const int MaxMegabytesOfAim = 10;
 

@@ -35,8 +35,8 @@ internal static class StreamsCommand
             using NodeSet first = Start(program, Path.Combine(folder.Path, "first"), arguments.GetValue(queues));
             using NodeSet second = Start(program, Path.Combine(folder.Path, "second"), arguments.GetValue(queues));
 
-            // The JIT optimises a method only after 30 calls, and a node collects the data for its streams only once a second. So
-            // both clusters have open streams during the whole warm-up.
+            // Keep streams open on both clusters during the whole warm-up. The JIT optimises a method only after 30 calls, and a
+            // node collects the data for its streams only once a second.
             var round = TimeSpan.FromSeconds((double)arguments.GetValue(warmUp) / WarmUpRounds);
             for (int i = 0; i < WarmUpRounds; i++)
             {
@@ -44,7 +44,7 @@ internal static class StreamsCommand
                 MeasureWithStreams(new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), round), first, second);
             }
 
-            // The clusters take turns to have the streams, so that a difference in speed between the clusters cancels out.
+            // Alternate which cluster has the streams, so that a difference in speed between the clusters cancels out.
             var duration = TimeSpan.FromSeconds(arguments.GetValue(seconds));
             var cpu = new PairedCpu(NodeLoad.Topic, arguments.GetValue(connections), duration);
             PairedCpu.Compare(

@@ -7,8 +7,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace RaftMQ.Bench.Load;
 
 /// <summary>
-/// Records which local ports use TLS, and their certificates. So the rest of the benchmark needs only the port of a node to
-/// connect.
+/// Records which local ports use TLS, and their certificates. With this record, the rest of the benchmark can connect to a node
+/// by its port alone.
 /// </summary>
 internal static class TlsPorts
 {

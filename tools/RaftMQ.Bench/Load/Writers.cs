@@ -159,9 +159,9 @@ internal sealed class Writers : IDisposable
     }
 
     /// <summary>
-    /// Returns the timestamp of a writer's next request. Each writer keeps its offset from the other writers, and skips the times
-    /// that it has missed. Otherwise all writers would send at the same moment after a delay, and the gaps would look like pauses
-    /// of the cluster.
+    /// Returns the timestamp of a writer's next request. Each writer keeps its time offset from the other writers, and skips the
+    /// send times that it has missed. Otherwise all writers would send at the same moment after a delay, and the gaps would look
+    /// like pauses of the cluster.
     /// </summary>
     private static long NextTurn(long turn, long pace)
     {
@@ -206,7 +206,7 @@ internal sealed class Writers : IDisposable
                 throw new BenchFailedException($"more than {MaxAcknowledgements} acknowledgements; run fewer kills");
             }
 
-            // Threads get the lock in any order. Math.Max keeps the list sorted.
+            // Use Math.Max to keep the list sorted, because a thread with an earlier timestamp may get the lock later.
             _acknowledged.Add(_acknowledged.Count > 0 ? Math.Max(_acknowledged[^1], timestamp) : timestamp);
         }
     }

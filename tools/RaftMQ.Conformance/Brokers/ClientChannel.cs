@@ -3,8 +3,8 @@ using RaftMQ.Conformance.Programs;
 namespace RaftMQ.Conformance.Brokers;
 
 /// <summary>
-/// The state that a client library keeps for an open channel. This class hides delivery tags from programs and events, because
-/// the order of the tags is random if two queues deliver to one channel in one step.
+/// The state that a client library keeps for an open channel. This class hides delivery tags from test programs and from recorded
+/// events. Tags cannot be compared, because their order is random if two queues deliver to one channel in one step.
 /// </summary>
 internal sealed class ClientChannel(AmqpSocket socket, int number)
 {

@@ -25,7 +25,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly ConcurrentQueue<string> _log = [];
 
     /// <summary>
-    /// Sockets that are bound only to reserve their ports. They do not listen, so a node can still use the ports.
+    /// Sockets that are bound only to reserve their ports. The sockets do not listen, so a node can still use the ports.
     /// </summary>
     private readonly List<Socket> _reservations = [];
     private int _turn;
@@ -87,13 +87,13 @@ internal sealed class LocalCluster : IAsyncDisposable
                 }
                 """);
 
-            // A supervised node exits when its standard input closes. That also happens if this process is killed.
+            // A supervised node exits when its standard input closes. So the node exits even if this process is killed.
             Process process = Process.Start(new ProcessStartInfo(Program, ["serve", "--config", file, "--supervised"])
             {
                 RedirectStandardInput = true,
                 RedirectStandardError = true,
 
-                // A killed process would leave the pipes of its debugger in the temporary folder.
+                // Turn off diagnostics. Otherwise a killed process would leave its debugger pipes in the temporary folder.
                 Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
             })!;
             _processes.Add(process);

@@ -38,7 +38,8 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
     ];
 
     /// <summary>
-    /// Whether the comparison of a program ends at this difference, because the brokers have different states afterwards.
+    /// Whether the comparison of a program ends at this difference, because the difference leaves the brokers in different
+    /// states.
     /// </summary>
     public bool EndsProgram { get; private init; } = true;
 

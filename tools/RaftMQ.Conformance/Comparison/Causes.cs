@@ -82,8 +82,8 @@ internal static class Causes
             .Any(history.MayChangeRoutes));
 
     /// <summary>
-    /// Recognises the cause of <see cref="RoutesAtCommit"/> in a later step. The queue was full at the commit, so its message
-    /// count did not show the difference at that time.
+    /// Recognises the same difference as <see cref="RoutesAtCommit"/>, when it becomes visible only in a later step. The queue
+    /// was full at the commit, so its message count did not show the difference at that time.
     /// </summary>
     public static bool RoutedAtEarlierCommit(Difference difference, History history) =>
         difference.IsOnlyInMessages && history.Queues.Any(history.HasLimit)
@@ -131,9 +131,10 @@ internal static class Causes
             || ours.Fields.Integer("priority") != theirs.Fields.Integer("priority"));
 
     /// <summary>
-    /// Recognises that the brokers deliver the same messages to different consumers. Either this step has made several consumers
-    /// ready for a message at once, or the round-robin order of consumers with equal priorities differs. That order can differ
-    /// after an earlier step made several consumers ready, or after a message was dropped while the consumers were busy.
+    /// Recognises that the brokers deliver the same messages to different consumers. There are two causes. Either this step has
+    /// made several consumers ready for a message at once, or the brokers have a different round-robin order of consumers with
+    /// equal priorities. The order can differ after an earlier step made several consumers ready, or after a message was dropped
+    /// while the consumers were busy.
     /// </summary>
     public static bool ChoosesAnotherConsumer(Difference difference, History history)
     {

@@ -15,7 +15,7 @@ internal sealed class Difference
         (Missing, Extra) = (Subtract(Expected, actual), Subtract(actual, Expected));
         if (Missing.Count + Extra.Count == 0)
         {
-            // Only the order differs.
+            // Both brokers have the same events, in a different order. Report the events whose positions differ.
             Missing = [.. Expected.Where((seen, at) => seen != actual[at])];
             Extra = [.. actual.Where((seen, at) => seen != Expected[at])];
         }
@@ -54,7 +54,7 @@ internal sealed class Difference
 
     public bool IsOnlyInOrder => Missing.ToHashSet().SetEquals(Extra);
 
-    /// <summary>Whether only deliveries and queue counts differ. Reply codes, confirms and returns are then equal.</summary>
+    /// <summary>Whether only deliveries and queue counts differ, while reply codes, confirms and returns are equal.</summary>
     public bool IsOnlyInMessages => Missing.Concat(Extra).All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
 
     /// <summary>Whether the deliveries differ, and at least one differing delivery is a dead letter.</summary>

@@ -103,8 +103,8 @@ internal sealed class History(Recording recording)
         || _accepted.Exists(step => Setting.IsShortTime(step.Fields.GetValueOrDefault("expiration")));
 
     /// <summary>
-    /// Whether the queue may have been full earlier. True if the queue has had more messages than now, has a limit from a policy
-    /// (which can change), or may contain dead letters that its message count does not include.
+    /// Whether the queue may have been full earlier. True in three cases: the queue once had more messages than now; its limit
+    /// comes from a policy, which can change; or the queue may contain dead letters that its message count does not include.
     /// </summary>
     public bool MayHaveBeenFull(string queue)
     {

@@ -6,8 +6,8 @@ namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>Compares programs on RabbitMQ and on clusters of RaftMQ, and reports the result. Thread-safe.</summary>
 /// <param name="rabbit">
-/// The address of RabbitMQ. May be null if all programs have recordings. Without RabbitMQ, differences are neither confirmed by
-/// repetition nor shrunk.
+/// The address of RabbitMQ. May be null if all programs have recordings. Without RabbitMQ, the referee cannot repeat a program to
+/// confirm a difference, and cannot shrink the program.
 /// </param>
 /// <param name="timeout">See <see cref="Runner.ReplayAsync"/>.</param>
 internal sealed class Referee(BrokerAddress? rabbit, IReadOnlyList<LocalCluster> clusters, TimeSpan timeout)

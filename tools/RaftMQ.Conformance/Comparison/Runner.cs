@@ -25,7 +25,7 @@ internal static class Runner
     private const int LateRouteMs = 3 * Setting.ShortTimeMs;
 
     /// <summary>
-    /// The minimum time for which an observation must differ before it counts as an allowed difference. On a slow machine, a
+    /// The minimum time that a difference must last before it is recorded as an allowed difference. On a slow machine, a
     /// transient state can look like a difference.
     /// </summary>
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);

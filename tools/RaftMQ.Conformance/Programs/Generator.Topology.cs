@@ -135,8 +135,8 @@ internal sealed partial class Generator
         int name = _random.Next(3);
         string definition = Settings(place) is { Length: > 0 } some ? some : $"max-length={Word("1 2 3")}";
 
-        // The name of a server-named queue is random, but never ends with a digit. Whether a pattern matches must not depend on
-        // the random part.
+        // Choose only patterns whose match does not depend on the random name of a server-named queue. Such a name never ends
+        // with a digit.
         string pattern = Word(@".* .* .* """" ^q ^q0$ q1$ ""^q[01]$"" ^(q0|q2|e0)$ ^(?!q1).* \d$ ^e ^(?!amq\.) ^Q 0$");
         string applyTo = Maybe(70, $"apply-to={Word("all queues queues classic_queues quorum_queues exchanges streams")}");
         int priority = name + Pick(-3, 0, 3);

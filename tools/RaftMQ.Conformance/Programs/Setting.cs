@@ -20,8 +20,8 @@ internal enum Places
 internal sealed record Setting(string Key, Feature Feature, Places Places, string Valid, string Odd)
 {
     /// <summary>
-    /// The short TTL or expiry time that programs use. All their other durations are 0 or at least one hour. The runner waits
-    /// longer than this time after each step, so a short timer always expires within its step.
+    /// The short TTL or expiry time that test programs use, in milliseconds. All other durations in a program are 0 or at least
+    /// one hour. The runner waits longer than this time after each step, so a short timer always expires within its step.
     /// </summary>
     public const int ShortTimeMs = 20;
 

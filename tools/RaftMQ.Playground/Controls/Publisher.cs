@@ -26,7 +26,9 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
     /// <summary>The number of messages for which the publisher still waits for a confirm.</summary>
     public int Waiting { get; private set; }
 
-    /// <summary>Declares the queue. With its settings, a requeued message is ready again at once, and is never parked.</summary>
+    /// <summary>
+    /// Declares the queue, with settings that make a requeued message ready again at once and never park a message.
+    /// </summary>
     public void DeclareQueue() => calls.Pick()?.Post(new RequestInput(
         new PendingOperation(QueueRequest.Of(new DeclareQueue(Queue, new QueueSettings { RetryDelayMs = 0, MaxFailures = 0 })))
         {

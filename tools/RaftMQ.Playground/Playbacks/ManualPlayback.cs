@@ -9,8 +9,8 @@ namespace RaftMQ.Playground.Playbacks;
 internal sealed class ManualPlayback : Playback
 {
     /// <summary>
-    /// The network delay in microseconds. The delay is long enough to be visible beside the production timers: a heartbeat every
-    /// 50 ms, an election after 200 to 400 ms.
+    /// The network delay in microseconds. The delay is long enough that a visitor can see messages in flight. The timers have
+    /// their production values: a heartbeat every 50 ms, and an election after 200 to 400 ms.
     /// </summary>
     public const long DelayUs = 12_000;
 

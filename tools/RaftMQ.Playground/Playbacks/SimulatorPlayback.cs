@@ -28,7 +28,7 @@ internal sealed class SimulatorPlayback : Playback
 
     /// <summary>
     /// Runs the final checks when the simulation has ended. The checks run even after a failure, because they are part of the
-    /// trace hash. They switch all nodes off, so the last frame is saved first.
+    /// trace hash. The last frame is saved first, because the checks switch all nodes off.
     /// </summary>
     protected override void Act()
     {

@@ -3,10 +3,10 @@ using RaftMQ.Simulation.Histories;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Checks that each topic behaves as a first-in-first-out queue, in O(n log n) and without log indexes. If all values are unique,
-/// a history is linearizable if and only if it has none of four bad patterns (Henzinger, Sezgin, Vafeiadis, "Aspect-oriented
-/// linearizability proofs", CONCUR 2013). Remaining messages count as popped at the end. A missing message that no client
-/// received must have been removed by a pop with an unknown result. Invariants I13 and I17.
+/// Checks that each topic behaves as a first-in-first-out queue (I13, I17), in O(n log n) and without log indexes. If all values
+/// are unique, a history is linearizable if and only if it has none of four bad patterns (Henzinger, Sezgin, Vafeiadis,
+/// "Aspect-oriented linearizability proofs", CONCUR 2013). Messages that remain in the topic count as popped at the end. If a
+/// message is missing and no client received it, a pop with an unknown result must have removed the message.
 /// </summary>
 internal static class FifoCheck
 {

@@ -10,7 +10,7 @@ public static class HistoryChecks
     /// <param name="history">What clients saw and what was committed.</param>
     /// <param name="topics">
     /// The names of the queues that had only plain publishes and pops. These queues are also checked by <see cref="FifoCheck"/>
-    /// and <see cref="WglCheck"/>, which do not use the log indexes of the replies.
+    /// and <see cref="WglCheck"/>, two checks that do not rely on log indexes.
     /// </param>
     /// <param name="budget">The maximum number of steps of the linearizability search, for each topic.</param>
     public static HistoryResult Check(History history, IReadOnlyList<string> topics, long budget = WglCheck.DefaultBudget) =>

@@ -28,8 +28,8 @@ public sealed record HistoryResult(
     IReadOnlyList<(HistoryCheck Check, Finding Finding)> Findings, long Messages, int CheckedByWgl, int SkippedByWgl)
 {
     /// <summary>
-    /// The first problem, with the names of all checks that failed; or null. If only one check failed, another check may have a
-    /// bug.
+    /// The first problem, with the names of all checks that failed; null if all checks passed. The checks overlap, so a problem
+    /// that only one check finds may point to a bug in another check.
     /// </summary>
     public Finding? Finding =>
         Findings.Count == 0 ? null

@@ -40,7 +40,7 @@ internal static class LogCheck
                     : Wrong(operation, $"at this index there were [{string.Join(", ", replay.NamesAt(operation.Index))}]"));
         }
 
-        // This request began after the earlier request had ended, so this request can only be in a later log entry.
+        // If another request had ended before this request began, this request can only be in a later log entry.
         bool mayBeInLog = earlier is null || earlier.Index < operation.Index;
         RequestIdentity identity = RequestIdentity.Of(RequestIdentity.Read(request.Encoded));
         AppliedRequest? applied = !mayBeInLog ? null : replay.At(operation.Index).FirstOrDefault(
@@ -55,8 +55,8 @@ internal static class LogCheck
     }
 
     /// <summary>
-    /// Checks a reply that matches no log entry. Only a receive request that returned no message may have such a reply, because a
-    /// node serves this request with a read.
+    /// Checks a reply that matches no log entry. This is allowed only for a receive request that returned no message, because a
+    /// node serves such a request with a read and writes no entry.
     /// </summary>
     private static Finding? CheckReadOfEmptyQueue(Replay replay, Operation operation, in QueueRequest request, Operation? earlier)
     {

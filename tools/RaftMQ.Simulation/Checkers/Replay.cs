@@ -7,7 +7,7 @@ using RaftMQ.Simulation.Model;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// Applies the committed log to both the model and the engine. Afterwards the state at any index can be queried.
+/// Applies the committed log to both the model and the engine. After the replay, the state at any index can be queried.
 /// </summary>
 internal sealed class Replay
 {
@@ -44,7 +44,7 @@ internal sealed class Replay
     public Finding? Problem { get; private set; }
 
     /// <summary>
-    /// Whether the engine took two different requests with the same key for the same request. The engine stores only a 15-bit
+    /// Whether the engine mistook a request for a retry of a different request with the same key. The engine stores only a 15-bit
     /// hash of a request, so this happens for one in 32,768 reused keys. The replay stops at the collision.
     /// </summary>
     public bool HasKeyCollision { get; private set; }

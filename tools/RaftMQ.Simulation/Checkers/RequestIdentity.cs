@@ -5,8 +5,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Simulation.Checkers;
 
 /// <summary>
-/// A 128-bit hash of the key and the operation of a request, without the client. Equal requests have the same identity, for
-/// example two receives from one queue.
+/// A 128-bit hash of the key and the operation of a request. The hash does not include the client. Equal requests have the same
+/// identity, for example two receive requests for one queue.
 /// </summary>
 internal readonly record struct RequestIdentity(ulong First, ulong Second)
 {

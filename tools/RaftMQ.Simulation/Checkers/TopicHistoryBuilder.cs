@@ -61,8 +61,8 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
     }
 
     /// <summary>
-    /// The messages that a node returned to the queue because their client had disconnected. Later messages may have overtaken
-    /// them, so the history omits them. All other messages must still be first-in-first-out.
+    /// Finds the messages that a node returned to the queue because their client had disconnected. The history omits these
+    /// messages, because later messages may have overtaken them. All other messages must still be first-in-first-out.
     /// </summary>
     private static HashSet<string> ReturnedMessages(string name, Replay replay)
     {
@@ -128,7 +128,8 @@ internal sealed class TopicHistoryBuilder(string name, History history, Replay r
     {
         if (operation is { Ending: Ending.Replied, Result.Reply.Refusal: not Refusal.None })
         {
-            // The engine checks size and name before it looks up the queue.
+            // Decide what the refusal proves about the topic. A message that is too large proves nothing, because the engine
+            // checks the size before it looks up the queue.
             TopicEffect? shown = operation.Result.Reply.Refusal switch
             {
                 Refusal.NoRoute => TopicEffect.SawNoTopic,

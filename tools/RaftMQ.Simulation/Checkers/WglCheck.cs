@@ -14,7 +14,9 @@ namespace RaftMQ.Simulation.Checkers;
 /// </remarks>
 internal static class WglCheck
 {
-    /// <summary>The default step limit of a search, which is some seconds of work. A step examines one operation.</summary>
+    /// <summary>
+    /// The default maximum number of steps of a search. A step examines one operation. This many steps take a few seconds.
+    /// </summary>
     public const long DefaultBudget = 50_000_000;
 
     /// <param name="history">Everything that clients saw. Reads of the queue names show whether the topic existed.</param>

@@ -8,8 +8,8 @@ namespace RaftMQ.Simulation.Checkers;
 /// </summary>
 /// <remarks>
 /// The search branches only on publishes and creations, which are called choices here. Any other operation is applied as soon as
-/// it has started and is possible. This misses no valid order, because such an operation either changes nothing or pops the
-/// oldest message, which is unique.
+/// it has started and the topic can execute it. This shortcut misses no valid order, because such an operation either changes
+/// nothing or pops the oldest message, which is unique.
 /// </remarks>
 internal sealed class WglSearch
 {

@@ -63,10 +63,11 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
         {
             < 25 => [(waitMs, cluster.Clients.Requests.Replace(random, usesKeys, queue, receipts))],
 
-            // Simulates a client whose timer still extends the lease after the client has released the messages.
+            // Simulates a client that releases the messages, and whose timer then still tries to extend the lease.
             < 30 => [(0, Of(SettleOutcome.Release)), (0, Of(SettleOutcome.Extend)), (0, Of(SettleOutcome.Accept))],
 
-            // Simulates a node that returns the messages as unseen, although the client has received them and accepts them later.
+            // Simulates a node that returns the messages to the queue as never received (unseen). In fact the client has received
+            // the messages, and accepts them later.
             < 38 => [(0, Of(SettleOutcome.Unseen)), (random.Between(50, 2_000), Of(SettleOutcome.Accept))],
             _ => [(waitMs, Of(DrawOutcome(random)))],
         };

@@ -88,7 +88,7 @@ internal sealed partial class Clients
 
     /// <summary>
     /// Checks that a process that stopped gracefully has responded to all its clients. Up to <paramref name="kept"/> clients may
-    /// still wait, because the next replica in the same operating system process takes over their requests.
+    /// still wait: the replica is being replaced, and the new replica takes over their requests.
     /// </summary>
     public void RequireResponse(SimulatedNode node, int kept)
     {

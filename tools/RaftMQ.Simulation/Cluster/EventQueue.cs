@@ -41,8 +41,8 @@ internal enum EventKind : byte
 /// <param name="Node">The id of the node. For <see cref="EventKind.Client"/>, the id of the client.</param>
 /// <param name="Other">The other node, if any.</param>
 /// <param name="ProcessNumber">
-/// The id of the process that the event is for, so that a later process of the node ignores the event. For a client, the id of
-/// the scheduled action; the client ignores all actions but the newest.
+/// The id of the process that the event is for. A later process of the same node ignores the event. In an event for a client, the
+/// value is the id of the scheduled action, and the client executes only its newest action.
 /// </param>
 /// <param name="OtherProcess">The process id of the other node, if any.</param>
 /// <param name="Subject">A message or an action.</param>

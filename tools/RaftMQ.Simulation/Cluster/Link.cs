@@ -30,8 +30,8 @@ internal sealed class Link
     public long RedialUs { get; set; } = FirstRedialUs;
 
     /// <summary>
-    /// The id of the sender's last process whose connection the receiver has closed. Messages that this process or an earlier
-    /// process sent are dropped.
+    /// The id of the newest sender process whose connection the receiver has closed. The link drops all messages from that
+    /// process and from earlier processes.
     /// </summary>
     public ulong ClosedProcess { get; set; }
 

@@ -5,7 +5,7 @@ namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>A request to which a node must respond.</summary>
 /// <param name="Node">The node, or <see cref="Leader"/>.</param>
-/// <param name="Draw">Returns the request. Every attempt has a new request, so that no message is published twice.</param>
+/// <param name="Draw">Creates the request. Called for every attempt, so that no message is published twice.</param>
 internal sealed record Probe(int Node, Func<ClientRequest> Draw)
 {
     /// <summary>A placeholder for the node that is the leader when the request is sent.</summary>
@@ -13,7 +13,8 @@ internal sealed record Probe(int Node, Func<ClientRequest> Draw)
 }
 
 /// <summary>
-/// Requests that must get a reply from the queues. A probe is retried if it is refused or its result is unknown.
+/// The probes: requests that test whether the cluster works. Each probe must get a reply from the queue engine. A probe is
+/// retried if it is refused or its result is unknown.
 /// </summary>
 internal sealed class Probes
 {

@@ -104,14 +104,14 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Returns a random queue other than the topic. The checks identify queues by name alone. So a queue outside the default
-    /// virtual host has the id of its virtual host in its name.
+    /// Returns a random queue other than the topic. Outside the default virtual host, the queue name includes the id of the
+    /// virtual host, because the checks identify queues by name alone.
     /// </summary>
     public QueueName DrawWorkQueue(RandomSource random) => random.Below(100) switch
     {
         < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
-        // The newest queue is often the temporary queue of a session.
+        // Sometimes choose the newest queue, because it is often the temporary queue of a session.
         >= 90 when Reference?.State.Queues.InOrder is [.., var newest] && newest.Name != _topic => newest.Name,
         _ => QueueName.Of(_queues[1 + random.Below(_queues.Length - 1)]),
     };
@@ -139,7 +139,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 .Select(message => new Receipt(message.Position, message.Message.DeliveryCount)),
         ];
 
-        // A redriven message could expire and be parked again before a client receives the message.
+        // A redrive may not empty such a queue: a message could expire and be parked again before a client receives it.
         bool parksAgain = queue is { Parked: > 0, Settings: { TimeToLiveMs: not null, DeadLetters: not null } };
 
         // A redrive leaves a message parked if the queue would drop the message.
@@ -191,8 +191,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Returns a request for the hostile topology. All declarations are sent first. Later requests are publishes, purges, and
-    /// declarations again, because a declaration may have failed.
+    /// Returns a request for the <see cref="HostileTopology"/>. All declarations are sent first. Later requests are publishes,
+    /// purges and repeated declarations. Declarations are repeated because the first attempt may have failed.
     /// </summary>
     private ClientRequest DrawHostileRequest(RandomSource random, HostileTopology hostile) => random.Below(100) switch
     {
@@ -203,8 +203,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     };
 
     /// <summary>
-    /// Whether a queue holds dead letters that are not routed yet. Such a queue must be purged, because its dead letters may wait
-    /// forever for the memory that they occupy themselves.
+    /// Whether a queue holds dead letters that are not routed yet. Such a queue must be purged: routing needs free memory, and
+    /// the dead letters themselves may occupy this memory forever.
     /// </summary>
     private bool HasDeadLetters(QueueInfo queue) =>
         Reference!.State.Queues.Find(queue.Id)!.Messages is { DeadLetters: > 0 } or { Retried: > 0 };

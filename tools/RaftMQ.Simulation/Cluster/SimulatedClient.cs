@@ -226,7 +226,7 @@ internal sealed class SimulatedClient
 
         if (_misbehaves && _random.Percent(3))
         {
-            // Use a new client id, because one client never sends different requests with the same key.
+            // Use a new client id, because the checks assume that a client never sends different requests with the same key.
             Rename();
             return _cluster.Clients.Requests.DrawWithUsedKey(_random) ?? _cluster.Clients.Requests.Draw(_random, _usesKeys);
         }
@@ -294,9 +294,9 @@ internal sealed class SimulatedClient
     }
 
     /// <summary>
-    /// Stores a request, so that the client can resend it later. If keys expire quickly, the resent request may be executed
-    /// again. In this case publishes are not stored, because a message that is published twice would confuse the checks. Creating
-    /// a topic again or receiving another message is harmless.
+    /// Stores a request, so that the client can resend it later. Publishes are not stored if keys expire quickly: the resent
+    /// publish could be executed again, and a duplicate message would confuse the checks. Other requests, such as creating a
+    /// topic or receiving a message, are harmless to execute twice.
     /// </summary>
     private void Remember(ClientRequest request, bool isDone)
     {

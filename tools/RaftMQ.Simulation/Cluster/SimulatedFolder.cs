@@ -8,8 +8,8 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The data folder on the disk of a node, and the identity in the folder. After the folder is emptied or set aside, the next
-/// process is a new incarnation.
+/// The data folder on the disk of a node, and the identity in the folder. If the folder is emptied or set aside after damage, the
+/// next process is a new incarnation: the same node with a new identity.
 /// </summary>
 internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster cluster, RandomSource ids)
 {
@@ -33,8 +33,8 @@ internal sealed class SimulatedFolder(SimulatedNode node, SimulatedCluster clust
 
     public ReplicaFolder Open()
     {
-        // If the cluster began with a single node and this node has lost its disk, the node would create a second cluster. So the
-        // operator tells the node which cluster to join (`serve --join`).
+        // Suppose that the cluster began with a single node, and this node has lost its disk. On a normal start the node would
+        // create a second cluster. So the operator tells the node which cluster to join (`serve --join`).
         ClusterId joins = node.LostItsDisk && _plan.InitialNodes == 1 ? cluster.Model.Cluster!.Name : ClusterId.None;
         ReplicaFolder folder = ReplicaFolder.Open(
             node.Disk, new NodeId((uint)node.Id), _plan.Wal, DrawId, null, joins, node.Program.Understands);

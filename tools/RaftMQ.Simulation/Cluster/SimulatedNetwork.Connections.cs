@@ -5,9 +5,9 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// Connections and links, as in the real transport. A link is up when both nodes have connected to each other. It is down when
-/// the other process has ended, its last message has arrived, and a new connection was refused. A link stays up while the network
-/// silently drops all messages.
+/// Connections and links, as in the real transport. A link is up when both nodes have connected to each other. A link is down
+/// when the other process has ended, the last message of that process has arrived, and a new connection was refused. A link stays
+/// up while the network silently drops all messages.
 /// </summary>
 internal sealed partial class SimulatedNetwork
 {
@@ -74,7 +74,7 @@ internal sealed partial class SimulatedNetwork
             Link theirs = this[other, node.Id];
             if (theirs.ConnectedProcess == node.ProcessNumber)
             {
-                // If the link is cut, only the other node's keep-alive detects that the process has ended.
+                // If the link is cut, the other node learns that the process has ended only when its keep-alive times out.
                 long wait = this[node.Id, other].IsCut ? KeepAliveUs : _random.Between(50, 1_000);
                 LoseIn(wait, other, node.Id, node.ProcessNumber);
             }
@@ -136,7 +136,8 @@ internal sealed partial class SimulatedNetwork
         bool understand = Understand(from, to);
         if (!isMet || !MayTalk(from, to) || !understand)
         {
-            // Report no ended process: the other process still runs, so its messages on a later connection must arrive.
+            // Pass 0 as the ended process. The other process is still running, and the messages that it sends on a later
+            // connection must not be dropped.
             OnRefused(link, due, endedProcess: 0);
             DialIn(due.Node, due.Other, RefusedRedialUs);
             return;
@@ -220,8 +221,8 @@ internal sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Simulates the handshake, in which two nodes exchange their identities. Only a configured peer may connect, but the called
-    /// node also learns the address of any other member of its cluster.
+    /// Simulates the handshake, in which two nodes exchange their identities. The called node accepts only a configured peer. If
+    /// the caller is another member of the same cluster, the called node still learns the caller's address.
     /// </summary>
     /// <returns>Whether the connection is accepted.</returns>
     private bool Introduce(SimulatedNode from, SimulatedNode to)

@@ -8,7 +8,8 @@ using RaftMQ.Storage;
 namespace RaftMQ.Simulation.Cluster;
 
 /// <summary>
-/// The part of the node that ends a process, and then restarts it: after a delay, or at once with an empty folder.
+/// The part of the node that ends a process and starts the next process. The next process starts either after a delay, or at once
+/// with an empty folder.
 /// </summary>
 internal sealed partial class SimulatedNode
 {

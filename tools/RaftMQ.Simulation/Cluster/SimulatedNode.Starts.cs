@@ -35,8 +35,8 @@ internal sealed partial class SimulatedNode
             ReplicaFolder folder = Folder.Open();
             if (tail is not null && Disk.List().Contains(tail) && !Disk.Contents(tail).Span.SequenceEqual(found.Span))
             {
-                // Recovery rewrites the last segment with only its complete records. So if the file has changed, recovery has
-                // removed an incomplete record.
+                // Detect a torn write. Recovery rewrites the last segment with only its complete records, so a changed file means
+                // that recovery has removed an incomplete record.
                 _cluster.Situations.Count(Situation.TornTailCut);
             }
 

@@ -56,7 +56,9 @@ internal sealed partial class SimulatedNode
 
     public bool IsRunning => Process is not null;
 
-    /// <summary>Whether the folder is damaged. Then the node does not start until an operator replaces the disk.</summary>
+    /// <summary>
+    /// Whether the folder is damaged. A node with a damaged folder does not start until an operator replaces the disk.
+    /// </summary>
     public bool IsBroken { get; private set; }
 
     /// <summary>Whether the supervisor must not restart the process.</summary>
@@ -86,8 +88,8 @@ internal sealed partial class SimulatedNode
     public ClockInput Clocks() => new(Clock.MonotonicMs(_cluster.Now), Clock.WallMs(_cluster.Now));
 
     /// <summary>
-    /// Decides at random whether a setting that disturbs the node applies to this call. An enabled setting applies to a quarter
-    /// of the calls, until the faults of the node have ended.
+    /// Decides at random whether a disturbing setting takes effect in this call. Returns true for a quarter of the calls if the
+    /// setting is on. Always returns false after the faults of the node have ended.
     /// </summary>
     public bool AppliesNow(bool isOn) => isOn && !_cluster.Network.IsHealthy(Id) && _random.Percent(25);
 
@@ -117,7 +119,7 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>Stalls the disk for a while. Afterwards the disk writes all queued work at once.</summary>
+    /// <summary>Stalls the disk for a while. When the stall ends, the disk writes all queued work at once.</summary>
     public void StallDisk(long length) => StalledUntil = _cluster.Now + length;
 
     /// <summary>Ends a disk stall, and gives the pending disk work the latency of a healthy disk.</summary>

@@ -132,7 +132,7 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
 
     void IReplicaPorts.Reply(in DirectReply reply)
     {
-        // No simulated client uses direct replies.
+        // Nothing to do, because no simulated client uses direct replies.
     }
 
     void IReplicaPorts.Report(ReplicaEvent happened)
@@ -212,7 +212,8 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             cluster.Faults.OnTruncation(_node);
         }
 
-        // A leader has added a configuration to its log, and no other node knows the configuration yet.
+        // Tell the fault driver when a leader writes a new configuration. At this moment no other node knows the configuration,
+        // so a fault can still revert it.
         foreach (LogEntry entry in write.Records.Entries)
         {
             if (entry.Kind == EntryKind.Membership && process.Replica.Core.Role == Role.Leader)

@@ -15,8 +15,8 @@ internal sealed class SimulatedProgram(SimulatedNode node, SimulatedCluster clus
     public ClusterVersions Understands { get; private set; } = Upgrades.Older;
 
     /// <summary>
-    /// The newest version that any program of this node has understood. A leader may not know yet that the node went back to an
-    /// older program.
+    /// The newest cluster version that any program of this node has ever supported. The checks need this value, because a leader
+    /// may not know yet that the node was downgraded.
     /// </summary>
     public int NewestEverUnderstood { get; private set; } = Upgrades.Older.Newest;
 

@@ -141,7 +141,7 @@ internal sealed class SimulatedSession
         _isEnding = true;
         if (_outbox.Unsent.Any())
         {
-            // Without the cancel, the returned messages would be redelivered to the consumer.
+            // Cancel the consumer first. Otherwise the returned messages would be redelivered to the same consumer.
             PlanCancel(returnHeld: false);
             PlanSettles(_outbox.Unsent, SettleOutcome.Unseen);
         }

@@ -26,8 +26,8 @@ public sealed partial class SimulatedDisk
     private int _logEnd;
 
     /// <summary>
-    /// Whether the last write of the log is protected from damage. If false, only the data after the recorded end of the log is
-    /// protected. This data is the sync mark, if there is a mark.
+    /// Whether the last write of the log is protected from damage. If false, only the sync mark is protected, which is the data
+    /// after the recorded end of the log.
     /// </summary>
     public bool SparesLastWrite { get; set; } = true;
 
@@ -39,8 +39,8 @@ public sealed partial class SimulatedDisk
         _misread is not null || _names.Concat(_durableNames).Any(file => MayBeRead(file.Key) && _damaged.Contains(file.Value));
 
     /// <summary>
-    /// Called when the folder was opened. Forgets an earlier wrong read. But if the misread file no longer exists, its wrong data
-    /// may have been copied, so the last log segment counts as damaged.
+    /// Called when the folder was opened. Clears the record of an earlier wrong read. If the file that was read wrongly no longer
+    /// exists, recovery may have copied the wrong data, so the last log segment counts as damaged.
     /// </summary>
     /// <param name="bytesLeft">The number of free bytes in the last segment of the log.</param>
     public void OnOpened(int bytesLeft)
@@ -54,7 +54,9 @@ public sealed partial class SimulatedDisk
         RecordLogEnd(bytesLeft);
     }
 
-    /// <summary>Records the end of the log. Call only when the whole log is durable and the node knows so.</summary>
+    /// <summary>
+    /// Records the end of the log. Call this method only after the node has learned that the whole log is durable.
+    /// </summary>
     /// <param name="bytesLeft">The number of free bytes in the last segment of the log.</param>
     public void RecordLogEnd(int bytesLeft)
     {
@@ -169,7 +171,8 @@ public sealed partial class SimulatedDisk
             [.. _names.Keys.Where(name => name == IdentityName || IsLog(name) || IsSnapshot(name) || IsOfBodies(name))];
         for (int attempt = 0; attempt < 20 && names.Length > 0; attempt++)
         {
-            // Often aim at the end of the log. The sync mark matters only there, and a random page is rarely at the end.
+            // Often damage the end of the log on purpose. Only damage there tests the sync mark, and a random page is rarely at
+            // the end.
             bool aimsAtTheEnd = !SparesLastWrite && _faults.Percent(75);
             string? newest = _faults.Percent(40) ? Array.FindLast(names, IsSnapshot) : null;
             string name = newest is not null ? newest

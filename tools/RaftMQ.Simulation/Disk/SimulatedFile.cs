@@ -42,8 +42,8 @@ internal sealed class SimulatedFile
     public bool DiffersFromDisk => _onDisk is { Count: > 0 };
 
     /// <summary>
-    /// The whole content of the file. The array is allocated on first use, because spare segments and the reserve file hold only
-    /// zeros and are rarely read.
+    /// The whole content of the file. The array is allocated on first use to save memory: spare segments and the reserve file
+    /// hold only zeros, and are rarely read.
     /// </summary>
     private byte[] Cached
     {
@@ -147,7 +147,7 @@ internal sealed class SimulatedFile
     /// <returns>The number of unsynced pages that were kept or damaged.</returns>
     public int LosePower(RandomSource random)
     {
-        // The length is metadata, which may or may not have reached the disk.
+        // Choose the old or the new length at random, because the length is metadata that may not have reached the disk.
         int length = random.Below(2) == 0 ? _durableLength : Length;
         int left = 0;
         Evict();

@@ -5,8 +5,8 @@ using RaftMQ.Simulation.Cluster;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// Delays the start of some new nodes until more nodes are added. These nodes catch up at the same time and become voters in one
-/// joint configuration, whose old and new voters then overlap little.
+/// Delays the start of some new nodes until more nodes are added. The new nodes then catch up at the same time, and become voters
+/// in one joint configuration. The old and the new voters of this configuration have few nodes in common.
 /// </summary>
 internal sealed class ConcurrentAdditions(SimulatedCluster cluster, RandomSource random)
 {

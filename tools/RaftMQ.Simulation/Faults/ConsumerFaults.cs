@@ -25,8 +25,7 @@ internal static class ConsumerFaults
             (long cutFrom, long jumpFrom, long killFrom) =
                 (random.Between(0, events / 2), random.Between(0, events), random.Between(0, events));
 
-            // Cut off a node only rarely if the lost-node timeout is long, because the partition would use up much of the
-            // simulation.
+            // If the lost-node timeout is long, cut off a node only rarely. The partition would use up much of the simulation.
             bool cuts = random.Percent(10) || plan.Replica.LostNodeMilliseconds <= ShortCutMs;
             if (plan.IsOn(FaultKind.Partition) && plan.InitialNodes >= 3 && cuts)
             {

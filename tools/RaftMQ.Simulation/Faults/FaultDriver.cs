@@ -82,8 +82,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     }
 
     /// <summary>
-    /// Whether the vulnerable nodes (<see cref="Runs.Plan.Vulnerable"/>) may lose durable data now. All other members must be
-    /// voters and form a majority, so that they have every committed entry.
+    /// Whether the vulnerable nodes (<see cref="Runs.Plan.Vulnerable"/>) may lose durable data now. True only if all other
+    /// members are voters and form a majority, so that no committed entry can be lost.
     /// </summary>
     public bool MayLoseVulnerableNodes()
     {
@@ -94,8 +94,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
 
         foreach (SimulatedNode node in cluster.Nodes.Where(node => !plan.Vulnerable.Contains(node.Id)))
         {
-            // A node without the first log entry could create another cluster together with a node
-            // that lost its data.
+            // Allow no data loss while an initial node lacks the first log entry. That node could create a second cluster
+            // together with a node that has lost its data.
             bool isUninitialised = node.Id <= plan.InitialNodes && cluster.Model.StateOf(node.Identity.Server).Durable.Last == 0;
             bool isReplacing = membership.Find(new NodeId((uint)node.Id)) is { Suffrage: not Suffrage.Learner }
                 && !membership.Counts(node.Identity.Server);
@@ -113,8 +113,8 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
 
     /// <summary>
     /// Whether the nodes that cannot lose data stay a majority after this change. The method considers every configuration that
-    /// can result from this change, from earlier requested changes, and from the logs of the nodes. A node that may be removed is
-    /// not counted. A vulnerable node is counted as soon as a change or a configuration includes the node.
+    /// can result from this change, from earlier requested changes, and from the logs of the nodes. The count is pessimistic: a
+    /// node that may be removed counts as removed, and a vulnerable node that may be added counts as added.
     /// </summary>
     public bool KeepsIntactMajority(ClusterChange change)
     {

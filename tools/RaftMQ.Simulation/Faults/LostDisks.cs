@@ -4,9 +4,9 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
-/// A node loses its disk and starts with an empty disk. The node is a new incarnation, which votes only after the leader has
-/// added it. In half of the simulations a second disk is lost, on the same node or on another node. A node that was added later
-/// loses its disk only after becoming a voter.
+/// A node loses its disk and starts with an empty disk. The node is then a new incarnation, and votes only after the leader has
+/// added it again. In half of the simulations a second disk is lost, on the same node or on another node. A node that is added
+/// during the simulation can lose its disk only after it has become a voter.
 /// </summary>
 internal static class LostDisks
 {

@@ -40,7 +40,7 @@ internal sealed class MembershipChanges(SimulatedCluster cluster, RandomSource r
 
         _additions.StartWhenAdded(membership);
 
-        // An uncommitted configuration may still come into force.
+        // Also wait for uncommitted configurations on any node, because such a configuration may still come into force.
         bool isSettled = !membership.IsJoint && !cluster.Faults.AwaitsChanges && !cluster.Model.Configurations.AnyIsUncommitted();
         if (!isHasty && !isSettled)
         {

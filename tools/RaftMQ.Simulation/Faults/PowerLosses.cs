@@ -39,8 +39,8 @@ internal static class PowerLosses
         bool inALargeWrite = way < 6;
         if (inALargeWrite)
         {
-            // Everything that arrives while the disk is stalled is written at once, so that the
-            // write can be torn in many places.
+            // Stall the disk before the power fails. The queued work then becomes one large write, which can be torn in many
+            // places.
             node.StallDisk(stall);
             operations = 1 + (operations % 2);
         }

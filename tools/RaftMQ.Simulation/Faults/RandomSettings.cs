@@ -206,7 +206,7 @@ internal sealed class RandomSettings
             MaxWorkPerRequest = work.Percent(10) ? 250 : standard.MaxWorkPerRequest,
         };
 
-        // Sometimes make all work budgets small at once. Only then does work stay pending for a long time.
+        // Sometimes make all work budgets small at once, because work stays pending for a long time only if all are small.
         bool hasLeastWork = _isOn && _random.Fork(4).Percent(40);
         return hasLeastWork ? limits with { WorkPerRequest = 0, WorkPerMessage = 0, WorkPerAdvance = 4 } : limits;
     }

@@ -6,7 +6,7 @@ namespace RaftMQ.Simulation.Faults;
 
 /// <summary>
 /// An operator upgrades one node after the other; some simulations skip a node. Sometimes a node is downgraded, even after the
-/// cluster version has risen. Then the node refuses the cluster, and the operator upgrades the node again.
+/// cluster version has risen. Such a node refuses the newer cluster version, and the operator upgrades the node again.
 /// </summary>
 internal static class Upgrades
 {

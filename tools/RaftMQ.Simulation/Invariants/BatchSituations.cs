@@ -42,7 +42,8 @@ internal sealed class BatchSituations(SituationCounts situations)
             return;
         }
 
-        // A leader that has applied an entry of its term has applied all batches of earlier terms.
+        // Count a gap only if the leader has applied an entry of its own term. Before that, the missing batch may be in an entry
+        // of an earlier term that is not applied yet.
         bool isGap = !run.HasEnded && batch > run.LastBatch + 1 && !_received.Contains((term, id, batch - 1))
             && replica.Core.Log.TermAt(replica.AppliedIndex) == term;
         situations.CountIf(batch <= run.LastBatch, Situation.RepeatedBatchDropped);

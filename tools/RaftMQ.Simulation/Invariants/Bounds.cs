@@ -8,13 +8,14 @@ namespace RaftMQ.Simulation.Invariants;
 internal sealed class Bounds(Findings findings, RaftOptions options, int maxPayloadBytes)
 {
     /// <summary>
-    /// The number of entries by which a leader may exceed its limit: its no-op and a new configuration are always accepted.
+    /// The number of entries by which a leader may exceed its limit of uncommitted entries. The leader's no-op and a new
+    /// configuration are always accepted.
     /// </summary>
     private const int OwnEntries = 2;
 
     /// <summary>
-    /// The bytes by which a leader may exceed its limit. This is enough for a configuration, because the addresses of simulated
-    /// nodes are short.
+    /// The number of bytes by which a leader may exceed its limit of uncommitted bytes. This is enough for a configuration,
+    /// because the addresses of simulated nodes are short.
     /// </summary>
     private const int OwnBytes = 1_024;
 

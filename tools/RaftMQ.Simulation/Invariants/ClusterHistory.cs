@@ -21,9 +21,9 @@ internal sealed class ClusterHistory
     public ClusterId Name { get; }
 
     /// <summary>
-    /// The reference point for checking the speed of log time: the log time of an entry in milliseconds, and the simulated time
-    /// at which the entry was proposed. This entry is the first entry, or the last entry at which log time jumped forward to the
-    /// wall-clock time of a majority.
+    /// The reference point for checking the speed of log time. The point is the log time of an entry in milliseconds, and the
+    /// simulated time at which the entry was proposed. The reference entry is the first entry of the log, until log time jumps
+    /// forward to the wall-clock time of a majority. Each jump sets a new reference entry.
     /// </summary>
     public (long StampMs, long At)? TimeBase { get; set; }
 

@@ -57,8 +57,8 @@ internal sealed class CommitRules(SimulatedCluster cluster, Observations observa
         IReadOnlyList<(ulong Index, Membership Membership)> configurations = observed.Given.Configurations;
         (ulong index, Membership inForce) = configurations[^1];
 
-        // In the same turn, a leader may have committed and then followed another leader, which
-        // reverted its last configuration.
+        // Also accept a majority of the configuration from before this turn. Within one turn, a leader may have committed the
+        // entry and then followed another leader, which reverted that configuration.
         Membership? takenBack = core.Role == Role.Leader ? null : observed.MembershipInForce;
         bool cameInThisTurn = index > observed.LastBefore && configurations.Count > 1;
         bool holds = IsDurableOnMajority(commit, term, inForce)

@@ -45,8 +45,8 @@ internal sealed class CommittedLog(Findings findings, KnownEntries known)
             findings.Checks++;
             if (index < core.Log.Base.Index.Value)
             {
-                // This entry is inside the node's snapshot. The loop compares only the last entry of the snapshot; another check
-                // compares the state of the snapshot.
+                // Skip this entry, because the node has it only inside a snapshot. This loop compares only the last entry of the
+                // snapshot; another check compares the state of the snapshot.
                 continue;
             }
 

@@ -19,8 +19,8 @@ internal sealed class ConfigurationRules(SimulatedCluster cluster, Observations 
     }
 
     /// <summary>
-    /// The last committed configuration, and all later configurations that may be in the log of a node. Empty before the first
-    /// commit.
+    /// Returns the last committed configuration, and all later configurations that may be in the log of a node. The result is
+    /// empty before the first commit.
     /// </summary>
     public Membership[] MayBeInForce()
     {

@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Checks that no leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose such
-/// an entry, but must never commit the entry. The rule is checked only if all clocks have the same rate.
+/// Checks that no leader ends the run of a process that may still serve its connections (I25). A deposed leader may propose an
+/// entry that ends such a run, but must never commit the entry. The rule is checked only if all clocks have the same rate.
 /// </summary>
 internal sealed class CutOffRules(SimulatedCluster cluster)
 {

@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
-/// Counts three kinds of expiry: of a queue, of the isolation of a message, and of the time to live of a message. No result shows
-/// an expiry, so the class compares the state before and after each entry.
+/// Counts three kinds of expiry: an unused queue expires, a message stops being isolated, and the time to live of a message ends.
+/// The engine does not report these events, so the class compares the state before and after each entry.
 /// </summary>
 internal sealed class ExpirySituations(SituationCounts situations, QueueEngine machine)
 {

@@ -130,8 +130,10 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
             return;
         }
 
-        // Log time does not follow the clock, so it must have jumped. A jump becomes visible only in the next command. Since the
-        // jump, log time may have advanced at its highest speed, and the leader may have added a configuration to its log.
+        // Log time does not match the leader's clock, so log time must have jumped. Check that the wall clocks of a majority have
+        // reached the target of the jump. The jump may have happened well before this entry, because only a command shows log
+        // time. So subtract the most that log time can have advanced after the jump, and accept a majority of any configuration
+        // in the leader's log.
         long timeMs = entry.Time.Milliseconds;
         if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs - advanceMs)))
         {
@@ -149,13 +151,16 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         cluster.Situations.Count(Situation.LogTimeJumped);
     }
 
-    /// <summary>Whether the wall clocks of a majority have reached a time. Only then may log time jump to this time.</summary>
+    /// <summary>
+    /// Whether the wall clocks of a majority have reached a time. Log time may jump only to a time that a majority has reached.
+    /// </summary>
     private bool HasMajorityReached(Membership membership, long timeMs) =>
         Majorities.IsMajority(membership, server => observations.StateOf(server).LatestWallMs + OldestReportMs >= timeMs);
 
     private void CountLeadership(SimulatedNode node, RaftCore core, ObservedServer observed, ClusterHistory history)
     {
-        // Late votes can elect a node in an old term. This election is no leader change, because a majority has left the term.
+        // Count a leader change only for the newest term. Late votes can elect a node in an old term that a majority has already
+        // left.
         if (core.CurrentTerm > history.NewestLedTerm)
         {
             history.NewestLedTerm = core.CurrentTerm;

@@ -93,8 +93,8 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
 
     /// <summary>
     /// Checks that the entry that a follower acknowledges is durable. An acknowledgement of an earlier term is not checked,
-    /// because a later leader may have replaced the entry before the acknowledgement is sent. This is safe: the earlier leader
-    /// has no majority without the voters of the later leader.
+    /// because a later leader may have replaced the entry before the acknowledgement is sent. Such an acknowledgement is
+    /// harmless: a majority has voted for the later leader, so the earlier leader can no longer commit.
     /// </summary>
     private void RequireHeld(SimulatedNode node, ObservedServer observed, ClusterHistory history, AppendEntriesResponse response)
     {

@@ -25,8 +25,8 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
         _committedAtTicks.Count >= ticks ? _committedAtTicks.ElementAt(_committedAtTicks.Count - ticks) : LogIndex.Zero;
 
     /// <summary>
-    /// Records a tick. The first log time of the leader may already include the time up to the next tick. So the first tick after
-    /// this log time raises the upper bound of the clock reading that belongs to the log time.
+    /// Records a tick. The leader computes its first log time from a clock reading whose exact value is not known here, and which
+    /// may be as late as the next tick. So the first tick after that log time raises the upper bound for the reading.
     /// </summary>
     public void Tick(long ticks, long monotonicMs, LogIndex committed)
     {
@@ -64,9 +64,11 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     /// Whether a log time matches the monotonic clock: log time advances at between half and twice the speed of the clock.
     /// </summary>
     /// <param name="earliestMs">
-    /// The lower bound of the time at which the log time was read: the clock at the second-to-last tick.
+    /// The earliest monotonic time at which the leader can have computed the log time: the time of the second-to-last tick.
     /// </param>
-    /// <param name="latestMs">The upper bound of the time at which the log time was read: the clock at the last tick.</param>
+    /// <param name="latestMs">
+    /// The latest monotonic time at which the leader can have computed the log time: the time of the last tick.
+    /// </param>
     public bool IsInTime(long stampMs, long earliestMs, long latestMs)
     {
         _firstStamp ??= (stampMs, earliestMs, latestMs);

@@ -50,7 +50,7 @@ internal sealed class ObservedLog
     }
 
     /// <summary>
-    /// Replaces the log with a snapshot. Afterwards the log has exactly the committed entries up to the end of the snapshot.
+    /// Replaces the log with a snapshot. The resulting log has exactly the committed entries up to the end of the snapshot.
     /// </summary>
     public void Install(LogPosition snapshot, CommittedLog committed)
     {
@@ -64,8 +64,8 @@ internal sealed class ObservedLog
     }
 
     /// <summary>
-    /// Whether recovery found exactly this log. Of the configurations before the log start, recovery keeps only the first
-    /// configuration and the configuration in force.
+    /// Whether recovery found exactly this log. The comparison allows for compaction: from the compacted part of the log,
+    /// recovery keeps only the first configuration and the configuration in force.
     /// </summary>
     public bool Equals(RecoveredLog recovered)
     {

@@ -23,7 +23,9 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     /// <summary>The log with only the durable writes.</summary>
     public ObservedLog Durable { get; } = new();
 
-    /// <summary>The log with only the writes that the node knows to be durable. The node must not acknowledge more.</summary>
+    /// <summary>
+    /// The log with only the writes that the node knows to be durable. The node must not acknowledge entries beyond this log.
+    /// </summary>
     public ObservedLog Reported { get; } = new();
 
     /// <summary>Whether the damaged folder was set aside. If so, this incarnation must never start again.</summary>
@@ -147,8 +149,9 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     }
 
     /// <summary>
-    /// Whether the recovered log matches an interrupted snapshot installation, after which recovery finds the old or the new log.
-    /// Of the unfinished writes only the term and the vote remain, because a new log starts with term and vote.
+    /// Whether the recovered log matches an interrupted snapshot installation. After such an interruption, recovery finds either
+    /// the old or the new log. Unfinished writes leave only their term and vote, because the new log starts with these two
+    /// values.
     /// </summary>
     private bool IsInstalling(LogPosition snapshot, RecoveredLog recovered, CommittedLog committed)
     {

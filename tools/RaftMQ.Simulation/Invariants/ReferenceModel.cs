@@ -60,7 +60,7 @@ internal sealed class ReferenceModel
         RaftCore core = replica.Core;
         ClusterHistory history = _observations.HistoryOf(node);
 
-        // The node may have committed as the leader and then stepped down, in the same turn.
+        // Use the role from before this turn too, because a leader may commit and then step down within one turn.
         ulong ledIn = observed.RoleSeen == Role.Leader ? observed.TermLed : 0;
         Leaders.ObserveRole(node, core, observed, history);
         _commits.Observe(node, core, observed, history, core.Role == Role.Leader ? core.CurrentTerm.Value : ledIn);

@@ -38,7 +38,8 @@ internal static class VersionRules
         findings.Checks++;
         foreach (Member member in next.Members)
         {
-            // The leader may not know yet that a node was downgraded. The downgraded node refuses the new version.
+            // Compare with the newest version that the node has ever supported, because the leader may not know yet of a
+            // downgrade. A downgraded node refuses the new version by itself.
             if (cluster.Nodes[(int)member.Node.Value].Program.NewestEverUnderstood < next.Version)
             {
                 findings.Report(

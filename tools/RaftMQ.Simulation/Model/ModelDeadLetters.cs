@@ -29,8 +29,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelQueue queue, ModelMessage message, DeathReason reason, bool isDiscarded = false, bool isRetry = false,
         ReadOnlyMemory<byte>? properties = null)
     {
-        // Park the message first, because a parked message blocks no other message. The message stays parked unless a branch
-        // below applies.
+        // Park the message first, so that it blocks no other message. The message stays parked unless one of the cases below
+        // removes or forwards it.
         queue.Depart(message);
         queue.Park(message);
         if (queue.Settings.DeadLetters is not null && !isRetry && (queue.HeldBy(Holder.DeadLetter).Any() || queue.IsRetryingMany))
@@ -126,7 +126,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         }
     }
 
-    /// <summary>Sends a message to the dead-letter target. Returns null on success, or else the obstacle.</summary>
+    /// <summary>Sends a message to the dead-letter target. Returns null on success, or else the reason for the failure.</summary>
     private string? TrySend(
         ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties, DeadLetterOutcome outcome)
     {
@@ -183,7 +183,9 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         return [latest with { Count = latest.Count + 1 }, .. isSame[false]];
     }
 
-    /// <summary>Moves a dead letter to the routed queues that accept it. Returns null on success, or else the obstacle.</summary>
+    /// <summary>
+    /// Moves a dead letter to the routed queues that accept it. Returns null on success, or else the reason for the failure.
+    /// </summary>
     private string? Move(
         ModelQueue from, ModelMessage message, DeathReason reason, ModelQueue[] routed, ModelOrigin origin,
         DeadLetterOutcome outcome)

@@ -70,8 +70,8 @@ internal sealed class ModelEngine
 
     /// <param name="results">
     /// The engine's results for the same entry. The model counts neither work steps nor memory. So the model copies the engine's
-    /// decisions that depend on work or memory: where an entry is cut short, which requests are refused, and which dead letters
-    /// are postponed. For keys see <see cref="ModelKeys"/>.
+    /// decisions that depend on work or memory: where the engine stops applying an entry, which requests are refused, and which
+    /// dead letters are postponed. For idempotency keys, see <see cref="ModelKeys"/>.
     /// </param>
     public ModelResults Apply(in CommittedEntry entry, EngineResults results)
     {

@@ -245,8 +245,8 @@ internal sealed class ModelExchanges(ModelEngine engine)
     }
 
     /// <summary>
-    /// The number of bindings that a binding counts as, for the limit. For a topic exchange this is one for every 16 words of the
-    /// routing key, rounded up. For other exchanges it is one.
+    /// The weight of a binding towards the limit on bindings. For a topic exchange, the weight is one for every 16 words of the
+    /// routing key, rounded up. For other exchanges, the weight is one.
     /// </summary>
     public long WeightOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
         Find(virtualHost, exchange)!.Settings.Type == ExchangeType.Topic ? (routingKey.Bytes.Span.Count((byte)'.') / 16) + 1 : 1;

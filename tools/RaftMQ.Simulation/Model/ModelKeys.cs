@@ -6,7 +6,7 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>A request key, or the id of a message.</summary>
 internal sealed record ModelKey(string Name, uint VirtualHost, long StoredMs, long WindowMs)
 {
-    /// <summary>The expiry time. From then on, the key counts as new.</summary>
+    /// <summary>The time at which the key expires. A later request with this key counts as a new request.</summary>
     public long UntilMs => StoredMs + WindowMs;
 
     public RequestResult Result { get; init; }
@@ -22,8 +22,9 @@ internal sealed record ModelKey(string Name, uint VirtualHost, long StoredMs, lo
 }
 
 /// <summary>
-/// The remembered keys. Expired and replaced keys count towards the limit until the engine evicts them, many at a time. The model
-/// knows only the deadline for the eviction. Before the deadline, the engine may either accept or refuse a new key.
+/// The stored idempotency keys. Expired and replaced keys count towards the key limit until the engine evicts them, many at a
+/// time. The model knows only the deadline for the eviction, and not its exact time. So before the deadline, the model allows the
+/// engine to accept or to refuse a new key.
 /// </summary>
 internal sealed class ModelKeys(ModelEngine engine, Resource resource)
 {
@@ -40,7 +41,8 @@ internal sealed class ModelKeys(ModelEngine engine, Resource resource)
     /// <param name="place">The index of the operation in its transaction.</param>
     public RequestResult Check(uint virtualHost, int amount, int place)
     {
-        // A key that replaces an expired key may still count for the virtual host of the expired key.
+        // Select the keys that certainly count towards the limit. Leave out a key that was used in several virtual hosts, because
+        // the engine may still count it for the earlier virtual host.
         IEnumerable<ModelKey> certain = _keys.GroupBy(key => key.Name)
             .Where(same => same.All(key => key.VirtualHost == same.First().VirtualHost))
             .SelectMany(same => same.Where(key => engine.NowMs < key.UntilMs).Take(1));

@@ -52,7 +52,9 @@ internal sealed record ModelMessage
     public static ModelMessage Of(in StoredMessage stored, Origin? origin) =>
         Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, origin);
 
-    /// <summary>The message of a delivery. A delivery does not include the end of the hold.</summary>
+    /// <summary>
+    /// Creates a model message from a delivery. The end time of the hold is not set, because a delivery does not include it.
+    /// </summary>
     public static ModelMessage Of(in Delivery delivery) =>
         Of(delivery.Position, delivery.Message, delivery.Holder, 0, delivery.Origin);
 

@@ -7,8 +7,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Simulation.Model;
 
 /// <summary>
-/// A change in the number and size of messages that is not applied yet, but that a space check must include. If <c>Queue</c> is
-/// null, the change counts only for the shared limits. The shared limits use <c>BodyBytes</c>.
+/// A pending change in the number and size of messages. A space check must include the change, although it is not applied yet. If
+/// <c>Queue</c> is null, the change counts only for the limits that queues share. These limits use <c>BodyBytes</c>.
 /// </summary>
 internal readonly record struct ModelChange(ModelQueue? Queue, int Messages, long Bytes, long BodyBytes);
 

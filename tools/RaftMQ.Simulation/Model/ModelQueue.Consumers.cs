@@ -12,7 +12,7 @@ internal sealed partial class ModelQueue
 
     /// <summary>
     /// The end of the grace period that starts when an auto-delete queue is declared again; 0 if there is no grace period. During
-    /// this period, the queue is not deleted if its last consumer ends because the consumer's node is lost.
+    /// this period, the queue is kept even if its last consumer disappears with a lost node.
     /// </summary>
     public long KeptUntilMs { get; set; }
 
@@ -51,8 +51,8 @@ internal sealed partial class ModelQueue
         && !HeldBy(consumer.Id).Any(message => message.IsAlone);
 
     /// <summary>
-    /// Moves a consumer that was full and has space again to the end of the round robin. The consumer keeps its position if no
-    /// delivery skipped the consumer while it was full, except in a quorum queue.
+    /// Called when a full consumer has space again. Moves the consumer to the end of the round robin. In a quorum queue the
+    /// consumer always moves. In other queues the consumer moves only if a delivery skipped it while it was full.
     /// </summary>
     public void Rejoin(ModelConsumer? consumer, bool hadSpace, bool hadReady)
     {

@@ -96,8 +96,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
 
     /// <summary>
-    /// Counts a message of a quorum queue that stops being ready for the first time. The count decides which priority is
-    /// delivered next.
+    /// Called when a message stops being ready. In a quorum queue, counts the message if it was never delivered before. The count
+    /// decides which priority is delivered next.
     /// </summary>
     public void Depart(ModelMessage message) =>
         _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, DeliveryCount: 0 } ? 1 : 0;

@@ -16,8 +16,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     public QueueCounters Deleted { get; private set; }
 
     /// <summary>
-    /// The messages of deleted queues that still wait for cleanup, ordered by queue id and position. A deleted queue leaves its
-    /// messages here only if a message shared its body with another queue.
+    /// The messages of deleted queues that still wait for cleanup, ordered by queue id and position. The messages of a deleted
+    /// queue are added only if at least one of them shared its body with another queue.
     /// </summary>
     public List<(ModelQueue Queue, ModelMessage Message)> Remains { get; private set; } = [];
 

@@ -25,7 +25,7 @@ internal sealed class LivenessPhase
     private readonly List<SimulatedNode> _newcomers = [];
 
     /// <summary>
-    /// Healthy nodes that are not members, or may soon be removed. An outsider may be the leader until its removal is complete.
+    /// Healthy nodes that are not members, or may soon be removed. Such a node may be the leader until its removal is complete.
     /// </summary>
     private readonly List<SimulatedNode> _outsiders = [];
 
@@ -87,13 +87,15 @@ internal sealed class LivenessPhase
 
         if (_isAsExpected)
         {
-            // The queues are empty. If clients kept polling, their requests would be most of the events of a simulation.
+            // Stop draining, because the queues are empty. Otherwise the polls of clients would be most of the events of a
+            // simulation.
             _cluster.Clients.Drain = false;
             int changes = _cluster.LeaderChanges;
             NodeId? leader = Leader?.Replica?.Identity.Server.Node;
             yield return new Wait(_cluster, () => false, StableTimeouts * ElectionTimeoutUs);
 
-            // A learner that has just caught up may have replaced the leader.
+            // A leader change is allowed if the former leader has left the cluster. A learner that has just caught up may have
+            // replaced it.
             bool hasLeft = leader is { } former
                 && _cluster.Model.Cluster?.Committed.Configuration.Membership?.Find(former) is null;
             if (_cluster.LeaderChanges > changes && !hasLeft && _cluster.Findings.First is null)
@@ -134,7 +136,7 @@ internal sealed class LivenessPhase
         yield return Expect(
             KnowIfTheyAreMembers, TimeoutsToTheEnd, "a member believes that it was removed, or a removed node does not know it");
 
-        // A new voter may replace the leader, which then transfers leadership.
+        // Wait for a leader once more. If a new voter has replaced the leader, the leader transfers leadership.
         yield return Expect(HasLeader, TimeoutsToALeader, "no leader at the end");
     }
 
@@ -232,7 +234,7 @@ internal sealed class LivenessPhase
                 Heal(node);
                 break;
             case 5:
-                // The node may believe that it is a voter, and must not disrupt the core.
+                // Treat the node as a healthy non-member. The node may believe that it is a voter, and must not disrupt the core.
                 _outsiders.Add(node);
                 Heal(node);
                 break;
@@ -269,7 +271,7 @@ internal sealed class LivenessPhase
         ReferenceMachine? reference = _cluster.Model.Cluster?.Reference;
         reference?.CatchUp();
 
-        // Only the owning session can drain an exclusive queue.
+        // Ignore exclusive queues, because only the owning session can drain them.
         return reference?.Machine.State.Queues.InOrder.All(queue => queue.Messages.Count == 0 || queue.Owner != 0) != false;
     }
 
@@ -320,8 +322,9 @@ internal sealed class LivenessPhase
 
     private IEnumerable<Wait> Expect(Func<bool> condition, int timeouts, string otherwise)
     {
-        // A late message of a previous leader may lengthen the election timeout during the wait. A large snapshot in small pieces
-        // takes long, so the deadline restarts whenever a snapshot transfer makes progress.
+        // Compute the deadline again while waiting, for two reasons. A late message of a previous leader may lengthen the
+        // election timeout. And a large snapshot in small pieces takes a long time, so the deadline restarts whenever a snapshot
+        // transfer makes progress.
         (long begun, long furthest, bool came) = (_cluster.Now, FurthestOfSnapshots, false);
         for (long left = timeouts * ElectionTimeoutUs; !came && left > 0
             && _cluster.Findings.First is null; left = begun + (timeouts * ElectionTimeoutUs) - _cluster.Now)
@@ -344,8 +347,8 @@ internal sealed class LivenessPhase
     private long FurthestOfSnapshots => _cluster.Nodes.Sum(node => node.FurthestOfSnapshots);
 
     /// <summary>
-    /// Whether the healthy nodes are still a majority. A leader may have changed the membership just before this phase, so that
-    /// faulty nodes are voters. Then progress is not guaranteed.
+    /// Whether the healthy nodes are still a majority. A leader may have made faulty nodes voters just before this phase. Without
+    /// a healthy majority, progress is not guaranteed.
     /// </summary>
     private bool IsStillAMajority()
     {

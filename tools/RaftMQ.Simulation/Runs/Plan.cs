@@ -83,7 +83,10 @@ internal sealed class Plan
     /// <summary>Whether faults begin when the first node starts, instead of after the creation of the cluster.</summary>
     public bool HasFaultsAtStart { get; }
 
-    /// <summary>Whether data may be damaged on more nodes than a quorum can tolerate. Then only safety is checked.</summary>
+    /// <summary>
+    /// Whether the simulation checks only safety and not liveness, because data may be damaged on more nodes than a quorum can
+    /// tolerate.
+    /// </summary>
     public bool ChecksSafetyOnly { get; }
 
     /// <summary>The nodes whose durable data may be damaged or lost. The other nodes are a quorum that has all data.</summary>
@@ -219,8 +222,8 @@ internal sealed class Plan
     }
 
     /// <summary>
-    /// Turns off the faults that can delay a request for longer than a short key window. If a key has expired, a late retry is
-    /// correctly executed twice, and the checks would report this as an error.
+    /// Turns off the faults that can delay a request until its idempotency key has expired. The broker would correctly execute
+    /// such a late retry a second time, but the checks would report an error.
     /// </summary>
     private void Settle()
     {

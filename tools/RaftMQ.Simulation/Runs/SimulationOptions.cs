@@ -10,8 +10,8 @@ public sealed record SimulationOptions
     public required int Events { get; init; }
 
     /// <summary>
-    /// The number of events over which the faults are planned; null for <see cref="Events"/>. With the same horizon, a shorter
-    /// simulation is an exact prefix of a longer simulation.
+    /// The number of events over which the faults are planned; null to use <see cref="Events"/>. If two simulations differ only
+    /// in <see cref="Events"/> and have the same horizon, the shorter is an exact prefix of the longer.
     /// </summary>
     public int? Horizon { get; init; }
 

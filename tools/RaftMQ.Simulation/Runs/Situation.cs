@@ -95,8 +95,8 @@ public enum Situation
     LearnersPromotedTogether,
 
     /// <summary>
-    /// A leader proposed a joint configuration whose old and new voters can form disjoint majorities. Safety then needs both
-    /// majorities.
+    /// A leader proposed a joint configuration whose old and new voters can form disjoint majorities. Such a configuration is
+    /// safe only if both majorities are required.
     /// </summary>
     DisjointMajorities,
 
@@ -174,14 +174,18 @@ public enum Situation
     /// <summary>A batch was lost with an earlier leader, and the next batch reached the new leader first.</summary>
     GapAfterFailover,
 
-    /// <summary>The run of a live process was ended. Later acknowledgements of its consumers changed nothing.</summary>
+    /// <summary>
+    /// The run of a process was ended while the process was still alive. Later acknowledgements from the consumers of the run had
+    /// no effect.
+    /// </summary>
     SettleOfEndedRun,
 
     /// <summary>A settle request named a message of a deleted queue, while a new queue had the same name.</summary>
     ReceiptOfPredecessor,
 
     /// <summary>
-    /// A connection was lost. Some of its messages had been sent, and the unsent messages were returned as unseen.
+    /// A connection was lost after only some of its deliveries had been sent. The unsent messages were returned to the queue as
+    /// never received (unseen).
     /// </summary>
     SessionLostWithUnsent,
 
@@ -203,7 +207,7 @@ public enum Situation
     ExpiredIntoFullQueue,
 
     /// <summary>
-    /// A delay ended while all nodes were down. Afterwards log time caught up, and the message was no longer delayed.
+    /// The delay of a message ended while all nodes were down. After the restart, log time caught up and the delay was over.
     /// </summary>
     DueDuringOutage,
 

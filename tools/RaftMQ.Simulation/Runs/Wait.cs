@@ -7,7 +7,7 @@ internal sealed class Wait(SimulatedCluster cluster, Func<bool> until, long atMo
 {
     private readonly long _endsAt = cluster.Now + atMostUs;
 
-    /// <summary>Whether the condition became true and no check failed. Valid after the wait has ended.</summary>
+    /// <summary>Whether the condition became true and no check failed. Read this value only after the wait has ended.</summary>
     public bool IsMet { get; private set; }
 
     /// <summary>Whether the wait has ended. Call this method before each event.</summary>
