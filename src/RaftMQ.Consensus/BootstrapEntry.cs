@@ -18,8 +18,8 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
 
     /// <summary>
     /// A placeholder incarnation for an initial voter that had not started when the cluster was created. No real server has this
-    /// incarnation. When the node starts, its real incarnation replaces the placeholder, in the same way as after a disk
-    /// replacement (docs/decisions/0016).
+    /// incarnation. When the node starts, the cluster replaces the placeholder with the node's real incarnation, as if the node
+    /// had a new disk (docs/decisions/0016).
     /// </summary>
     public const ulong NotStarted = 1;
 

@@ -14,9 +14,7 @@ internal sealed class LongestWait(int previousWindow)
     private int _previousWindow = previousWindow;
     private int _currentWindow;
 
-    /// <summary>
-    /// The period since the last wait that was not short: the length of the period, and the longest wait in the period.
-    /// </summary>
+    /// <summary>The current period in which all waits have been short: its length in ticks, and its longest wait.</summary>
     private (int Ticks, int Longest) _recovery;
 
     /// <summary>The longest wait in both windows.</summary>

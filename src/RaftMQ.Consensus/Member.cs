@@ -24,8 +24,8 @@ public enum Suffrage : byte
 
 /// <summary>A member of a configuration.</summary>
 /// <param name="Incarnation">
-/// The incarnation whose votes and acknowledgements count. The value is 0 for all learners and only for learners, because any
-/// incarnation of the learner's node may become the voter.
+/// The incarnation whose votes and acknowledgements count. Never 0 for a voter. Always 0 for a learner, because any incarnation
+/// of the learner's node may become the voter.
 /// </param>
 /// <param name="PeerAddress">The address for other nodes, as host:port, at most 255 bytes of UTF-8.</param>
 /// <param name="ClientAddress">The address for clients, as host:port, at most 255 bytes of UTF-8.</param>

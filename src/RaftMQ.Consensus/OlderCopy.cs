@@ -14,8 +14,8 @@ namespace RaftMQ.Consensus;
 public sealed record OlderCopy(NodeId ReportedBy, Term ConfirmedTerm, LogIndex ConfirmedIndex, Term Term, LogIndex LastIndex)
 {
     /// <summary>
-    /// Whether the cluster has accepted a newer process of this server, which must be using another copy of the folder. If true,
-    /// no other server has reported anything, and all other properties contain this server's own values.
+    /// Whether the cluster has accepted a newer process of this server. The newer process must be using another copy of the
+    /// folder. If true, no other server has reported anything, and all other properties contain this server's own values.
     /// </summary>
     public bool IsReplaced { get; init; }
 }

@@ -182,7 +182,8 @@ public sealed class PeerProgress
     }
 
     /// <summary>
-    /// Marks a heartbeat as due, and starts to measure the time until a response with this read round or a later round.
+    /// Marks a heartbeat as due, and starts to measure the response time. The measurement ends when a response has this read
+    /// round or a later round.
     /// </summary>
     internal void OnHeartbeat(ulong round)
     {
@@ -272,7 +273,8 @@ public sealed class PeerProgress
         LogIndex highest = LogIndex.Max(MatchIndex.Next, before.Previous);
         NextIndex = LogIndex.Max(MatchIndex.Next, LogIndex.Min(candidate, highest));
 
-        // If the index has not changed, the rejection was stale, so do not send another probe yet. A new index is probed at once.
+        // If NextIndex has not changed, the rejection was stale, so keep waiting for the probe in flight. If NextIndex has
+        // changed, send a new probe at once.
         IsProbeInFlight = NextIndex == before;
     }
 

@@ -22,7 +22,7 @@ public sealed partial class RaftCore
     public LogIndex? LeaderCommit { get; private set; }
 
     /// <summary>
-    /// While leading: records that a client of another server is waiting for this index. When the index is committed, the leader
+    /// Records on the leader that a client of another server is waiting for this index. When the index is committed, the leader
     /// tells that server at once, without waiting for the next entries or heartbeat.
     /// </summary>
     public void AwaitCommit(ServerId server, LogIndex index)
@@ -67,9 +67,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Stops counting entries against the limit of uncommitted entries once they are both committed and durable on the leader's
-    /// own disk. If being committed were enough, the followers could commit an unbounded number of entries while the leader's
-    /// disk hangs.
+    /// Subtracts entries from the count of uncommitted entries. An entry is subtracted only when it is both committed and durable
+    /// on the leader's own disk. Otherwise, while the leader's disk hangs, the followers could commit any number of entries.
     /// </summary>
     private void ReleaseUncommitted()
     {

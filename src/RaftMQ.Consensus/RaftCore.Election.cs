@@ -27,7 +27,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Whether this server has refused a pre-vote to a candidate that cannot win without this server's vote. If so, this server
-    /// skips its campaign delay, because waiting for that candidate is pointless. A message from a leader resets the flag.
+    /// skips its campaign delay, because the purpose of the delay is to let that candidate win. A message from a leader resets
+    /// the flag.
     /// </summary>
     private bool _hasStoppedCandidate;
 
@@ -67,9 +68,9 @@ public sealed partial class RaftCore
         bool ownVoteIsPending = Role == Role.Candidate && !_isPreVote && _durableTerm != CurrentTerm;
         if (!MayCampaign || ownVoteIsPending || IsInstallingSnapshot)
         {
-            // Do not campaign again before this server's own vote is durable. Otherwise, on a disk slower than the election
-            // timeout, every campaign would time out before it could win. Also do not campaign while a snapshot replaces the log:
-            // a vote request must name the last entry, which is unknown during the replacement.
+            // Do not campaign again before this server's own vote is durable. Otherwise, if a disk write takes longer than the
+            // election timeout, every campaign would time out before it could win. Also do not campaign while a snapshot replaces
+            // the log: a vote request must name the last entry, which is unknown during the replacement.
             return;
         }
 
@@ -193,9 +194,9 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Handles a request for a vote or a pre-vote. This server does not check that it is a voter in its own configuration (thesis
-    /// §4.1), because its log may lack the entry that made it a voter. The request is addressed to this exact incarnation, which
-    /// proves that the candidate's log has that entry. So a server with a wiped disk is never asked for a vote before an entry
-    /// has made it a voter.
+    /// §4.1), because its log may lack the entry that made it a voter. This is safe even after a disk was wiped: the request is
+    /// addressed to this exact incarnation, and a candidate asks only the incarnations that are voters in the candidate's own
+    /// log.
     /// </summary>
     private void OnRequestVote(RequestVote request)
     {

@@ -10,8 +10,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The maximum count of consecutive refused pieces. The pause doubles with each refusal, so this limit caps the pause at
-    /// about 30 election timeouts.
+    /// The upper limit for the count of consecutive snapshot pieces that could not be stored. After each such failure the
+    /// transfer pauses for twice as long, so this limit caps the pause at about 30 election timeouts.
     /// </summary>
     private const int MaxRefusedPieces = 6;
 
@@ -52,7 +52,7 @@ public sealed partial class RaftCore
 
         if (IsInstallingSnapshot)
         {
-            // The log is about to be replaced, so nothing in it may be acknowledged.
+            // A snapshot is about to replace the log, so do not acknowledge any entry of the old log.
             Reply(ResponseTo(request, isCurrentTransfer ? _reception!.NextOffset : 0, isInstalled: false, isBusy: true));
         }
         else if (request.Snapshot.Index <= CommitIndex || _log.Holds(request.Snapshot))

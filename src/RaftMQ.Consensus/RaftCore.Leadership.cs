@@ -19,9 +19,9 @@ public sealed partial class RaftCore
     private int _heartbeatsInWindow;
 
     /// <summary>
-    /// While leading: the number and the payload bytes of the entries that this leader has appended and that are not yet both
-    /// committed and durable on this server. When either value reaches its limit, commands are refused. No-ops and configurations
-    /// are always accepted, because the leader needs them.
+    /// The number of this leader's uncommitted entries, and their payload bytes. An entry counts from when this leader appends it
+    /// until it is both committed and durable on this server. When either value reaches its limit, commands are refused. No-ops
+    /// and configurations are always accepted, because the leader needs them.
     /// </summary>
     public (int Entries, long Bytes) Uncommitted => (_uncommitted.Count, _uncommittedBytes);
 
@@ -47,7 +47,8 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Whether this server's disk has space for any new entries. If not, this server stores no new entries, but still
-    /// acknowledges and commits the entries that it already has. The leader keeps the entries that this server could not store.
+    /// acknowledges and commits the entries that it already has. The leader keeps the entries that this server could not store,
+    /// to send them again later.
     /// </summary>
     public bool HasSpaceForEntries { get; set; } = true;
 
@@ -228,9 +229,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the peer's response time in ticks. The wait for a response that is still outstanding counts too, but is capped:
-    /// that wait can keep the election timeout from shrinking, but cannot increase the timeout. Otherwise a leader without a
-    /// majority would extend its own leadership.
+    /// Returns the peer's response time in ticks. If a response is still outstanding, the time waited so far counts too. That
+    /// time is capped, so it can keep the election timeout from shrinking but cannot increase the timeout. Without the cap, a
+    /// leader that has lost its majority would keep increasing its timeout and step down late.
     /// </summary>
     private int WaitOf(PeerProgress peer) => Math.Max(peer.Waits.Ticks, Math.Min(peer.WaitingTicks, _timeout.WaitTicks));
 

@@ -51,7 +51,8 @@ public sealed partial class RaftCore
     /// Whether this incarnation was a voter and knows that its removal is committed. There are two cases:
     /// (1) This log has a committed configuration without this server, and no later configuration adds the server again.
     /// (2) Another server has reported a committed configuration without this server, at least as new as the latest configuration
-    /// in this log. Terms are compared before indexes, because a later leader may have overwritten an entry with a high index.
+    /// in this log. To find the newer configuration, terms are compared before indexes, because a later leader may have
+    /// overwritten an entry with a high index.
     /// </summary>
     public bool KnowsItWasRemoved
     {
@@ -77,8 +78,8 @@ public sealed partial class RaftCore
     public bool HasCaughtUp(PeerProgress peer) => IsActive(peer) && peer.LongestRoundTicks < LongestRoundOf(peer);
 
     /// <summary>
-    /// While leading: returns the time limit for a catch-up round, in ticks. The peer has caught up when a round is shorter than
-    /// the limit. The thesis (§4.2.1) uses one election timeout. This method adds the peer's measured response time, up to
+    /// Returns the leader's time limit for one catch-up round of a peer, in ticks. The peer has caught up when a round is shorter
+    /// than the limit. The thesis (§4.2.1) uses one election timeout. This method adds the peer's measured response time, up to
     /// another election timeout. Otherwise a distant server would never count as caught up, because the election timeout adapts
     /// only to the fastest majority (docs/decisions/0012).
     /// </summary>
@@ -126,9 +127,9 @@ public sealed partial class RaftCore
             "the first entry of a cluster is entry 1 of term 1");
         ServerId creator = BootstrapEntry.Decode(firstEntry.Payload).Creator;
 
-        // The log is empty, but a term may already be stored: a crash may have interrupted an earlier write after the term and
-        // before this entry. The stored term is then the term of this entry, or a later term from the same write. No message that
-        // depends on the stored term was sent. Keep a later term, because terms never decrease (§5.1).
+        // The log is empty, but a term may already be stored: the node may have crashed after storing the term and before storing
+        // this entry. No message that depends on the stored term was sent. If the stored term is higher than the entry's term,
+        // keep the stored term, because terms never decrease (§5.1).
         if (CurrentTerm <= firstEntry.Term)
         {
             CurrentTerm = firstEntry.Term;
@@ -218,8 +219,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Stops replicating to a removed server once the server knows of its removal, or after a timeout. The leader keeps
-    /// replicating until then because the server learns of its removal from the log.
+    /// Stops replicating to a removed server once the server knows of its removal, or after a timeout. A removed server still
+    /// gets entries at first, because the server learns of its removal from the log.
     /// </summary>
     private void TickRemovedPeers()
     {
@@ -228,8 +229,8 @@ public sealed partial class RaftCore
         {
             if (peer.RemovedAt is { } removedAt)
             {
-                // AwaitedCommit may be one past the end of the log, and that entry may never be appended. So cap it at the last
-                // index.
+                // AwaitedCommit may be one past the end of the log, and that entry may never be appended. So cap AwaitedCommit at
+                // the last index.
                 LogIndex neededCommit = LogIndex.Max(removedAt, LogIndex.Min(peer.AwaitedCommit, _log.Last.Index));
                 bool knowsOfRemoval = peer.MatchIndex >= removedAt && peer.SentCommit >= neededCommit;
                 bool needsSnapshot = peer.Transfer is not null;

@@ -13,10 +13,9 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The claim of each server: the highest term and match index that the server has confirmed as durable. Claims are kept for
-    /// up to two incarnations of a node: the last incarnation that sent a message, and the incarnation that was in the
-    /// configuration at that time. The second claim is needed because the old incarnation may return with an old copy of its
-    /// folder while the new incarnation is still catching up.
+    /// The claim of each server: the highest term and match index that the server has confirmed as durable. A node may have two
+    /// claims: one for its newest incarnation, and one for an older incarnation that is still a voter. The older claim is kept
+    /// because the older incarnation may return with an old copy of its folder while the new incarnation is still catching up.
     /// </summary>
     private readonly Dictionary<ServerId, (Term Term, LogIndex Match)> _claims = [];
 
@@ -90,8 +89,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Remembers the term and the match index that a message proves to be durable on its sender. Only some message types prove
-    /// this, because they are sent only after the sender's term is durable. Read requests and pre-votes prove nothing.
+    /// Remembers the term and the match index that a message proves to be durable on its sender. Only message types that are sent
+    /// after the sender's term is durable count as proof. Read requests and pre-votes do not count.
     /// </summary>
     private void RecordClaim(Message message)
     {
@@ -127,9 +126,9 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Tells a connected server that it is not in the latest committed configuration. The server may have ignored the notice at
-    /// the start of the connection, because a server ignores a reported configuration that is older than the latest configuration
-    /// in its own log.
+    /// Tells a connected server that it is not in the latest committed configuration. The server already got a notice when it
+    /// connected, but may have ignored that first notice: a server ignores a reported configuration that is older than the latest
+    /// configuration in its own log.
     /// </summary>
     public void SendRemovalNotice(ServerId server)
     {

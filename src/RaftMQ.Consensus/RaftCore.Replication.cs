@@ -7,9 +7,7 @@ namespace RaftMQ.Consensus;
 /// </summary>
 public sealed partial class RaftCore
 {
-    /// <summary>
-    /// The minimum number of heartbeats between two rejections with a conflict hint from a follower whose disk is full.
-    /// </summary>
+    /// <summary>A follower whose disk is full sends a conflict hint at most once in this number of heartbeats.</summary>
     private const int RejectionIntervalHeartbeats = 100;
 
     private readonly NodeMap<PeerProgress> _peers = new();
@@ -39,8 +37,8 @@ public sealed partial class RaftCore
 
         LeaderCommit = LogIndex.Max(LeaderCommit ?? LogIndex.Zero, request.LeaderCommit);
 
-        // Entries before the log's base are compacted and cannot be compared. They are committed, so the leader has the same
-        // entries (§5.4.3).
+        // Entries before the log's base (its last compacted entry) cannot be compared. They are committed, so the leader has the
+        // same entries (§5.4.3).
         bool isBeforeBase = request.Previous.Index < _log.Base.Index;
         if (!isBeforeBase && !_log.Holds(request.Previous))
         {
@@ -63,10 +61,10 @@ public sealed partial class RaftCore
         bool mayCommitMore = request.LeaderCommit > CommitIndex && _log.Last.Index > CommitIndex;
         if (!HasSpaceForEntries && _rejectionPauseTicks > 0 && (!mayCommitMore || CommitIndex == _rejectedAtCommit))
         {
-            // After a conflict hint, the leader would resend entries that the full disk cannot store. So this reply has no hint,
-            // and the leader waits. There is one exception: if the leader's commit index is higher than this server's, some
-            // entries in this log may be committed too. Then this follower sends the hint once, so that the leader checks those
-            // entries.
+            // The disk is full, so reject without a conflict hint. A hint would make the leader resend entries that this follower
+            // cannot store. The condition above makes one exception: if the leader's commit index is higher, entries in this log
+            // may already be committed. In that case one hint is sent, so that the leader finds the matching entries and this
+            // follower can commit them.
             RejectEntries(request, request.ReadRound);
             return;
         }
@@ -79,7 +77,8 @@ public sealed partial class RaftCore
 
     /// <param name="readRound">The read round that the response confirms; 0 for none.</param>
     /// <param name="conflict">
-    /// The position at which the logs differ. Zero means that the leader must not retry with other entries.
+    /// The position at which the logs differ. Zero means that there is no hint, and the leader must not retry with earlier
+    /// entries.
     /// </param>
     private void RejectEntries(AppendEntries request, ulong readRound, LogPosition conflict = default) =>
         Reply(new AppendEntriesResponse(
@@ -173,8 +172,8 @@ public sealed partial class RaftCore
         _peers.TryGetValue(server.Node, out PeerProgress? peer) && peer.Server == server ? peer : null;
 
     /// <summary>
-    /// Records the fields that all responses to a leader have. Returns null if the response is not for this leader, or if the
-    /// response has a newer term, which makes this server step down.
+    /// Records the fields that are common to all responses to a leader, and returns the sender's progress. Returns null if the
+    /// response is not for this leader, or if the response has a newer term, which makes this server step down.
     /// </summary>
     private PeerProgress? RecordResponse(Message response, ulong readRound, bool acceptsPublishes)
     {

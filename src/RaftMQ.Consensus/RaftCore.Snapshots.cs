@@ -9,8 +9,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// The maximum time for which the leader keeps the entries after a snapshot for a follower that is catching up. The unit is
-    /// <see cref="RaftOptions.SnapshotTimeoutTicks"/>.
+    /// A follower that has installed a snapshot still needs the later log entries. The leader keeps those entries for at most
+    /// this number of snapshot timeouts (<see cref="RaftOptions.SnapshotTimeoutTicks"/>).
     /// </summary>
     private const int MaxCatchUpTimeouts = 15;
 
@@ -18,8 +18,8 @@ public sealed partial class RaftCore
     private LogPosition _newestSnapshot;
 
     /// <summary>
-    /// While leading: collects the snapshots that the caller must keep, together with the log after them. A snapshot is in use
-    /// while it is being sent, and while a follower that installed it is still catching up.
+    /// Collects the snapshots that this leader is using. The caller must keep these snapshots and the log entries after them. A
+    /// snapshot is in use while it is being sent, and while a follower that installed it is still catching up.
     /// </summary>
     /// <param name="into">The list to which the snapshots are added, without duplicates.</param>
     /// <param name="isShortOfSpace">
@@ -76,8 +76,8 @@ public sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Call this before removing the log up to this index from disk. The newest snapshot must cover the index. An index at or
-    /// before the log's base has no effect.
+    /// Call this before removing the log up to this index from disk. The newest snapshot must cover the index. An index that is
+    /// already compacted has no effect.
     /// </summary>
     public void CompactLog(LogIndex upTo)
     {
@@ -174,8 +174,9 @@ public sealed partial class RaftCore
             return;
         }
 
-        // A response is stale if its sequence number is lower than the last acknowledged number. A number that this leader has
-        // not sent yet is stale too, because the numbers restart when a removed server is added again.
+        // A response is stale if its sequence number is lower than the last acknowledged number. A response with a number that
+        // the leader has not sent yet is stale too. Such a response is possible because the numbers restart when a removed server
+        // is added again.
         bool isLate = response.Number < peer.AcknowledgedNumber || response.Number > peer.SentNumber;
         peer.AcknowledgedNumber = isLate ? peer.AcknowledgedNumber : response.Number;
         if (response.IsInstalled)

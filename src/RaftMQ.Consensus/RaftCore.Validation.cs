@@ -38,9 +38,9 @@ public sealed partial class RaftCore
     private Term HighestNextTerm => new(CurrentTerm.Value + MaxTermStep);
 
     /// <summary>
-    /// Raises the term by <see cref="MaxTermStep"/> if a message was dropped because its term is too far ahead. So this server
-    /// reaches the higher term in several steps. This is necessary because the other servers may have accepted the higher term
-    /// while this server was down. Raising the term is always safe (§5.1).
+    /// Raises the term by <see cref="MaxTermStep"/> if a message was dropped because its term is too far ahead. After several
+    /// such messages, this server reaches the sender's term. This server must be able to reach that term, because the other
+    /// servers may have accepted the term while this server was down. Raising the term is always safe (§5.1).
     /// </summary>
     private void ApproachTerm(Message dropped)
     {

@@ -252,7 +252,7 @@ public sealed partial class RaftCore
     /// are not voters in this server's configuration:
     /// (1) A leader: the sender of one of the four message types that only an elected leader sends.
     /// (2) A candidate, because the candidate's log may be longer and already make it a voter (thesis §4.1).
-    /// (3) A server that is being removed, which responds to its leader until the leader stops replicating to it.
+    /// (3) A server that is being removed, because that server keeps responding as long as the leader sends it entries.
     /// </summary>
     private bool IsFromCurrentIncarnation(Message message)
     {

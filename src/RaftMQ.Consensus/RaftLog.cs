@@ -89,13 +89,13 @@ public sealed class RaftLog
 
     /// <summary>
     /// Whether the log contains the entry at a position. If so, the log also contains all earlier entries (Log Matching Property,
-    /// §5.3). False before the base, where the terms are unknown.
+    /// §5.3). False before <see cref="Base"/>, because the terms of compacted entries are unknown.
     /// </summary>
     public bool Holds(LogPosition position) => TermAt(position.Index) == position.Term;
 
     /// <summary>
-    /// Returns the first index after the base whose entry has the same term as the entry at <paramref name="index"/>. The given
-    /// index must be after the base.
+    /// Returns the first index whose entry has the same term as the entry at <paramref name="index"/>. Only entries after
+    /// <see cref="Base"/> are searched, and the given index must be one of those entries.
     /// </summary>
     public LogIndex FirstOfTermAt(LogIndex index)
     {

@@ -30,8 +30,8 @@ public sealed record RaftOptions
     public int WaitWindowTicks { get; init; } = 3_000;
 
     /// <summary>
-    /// The number of ticks after which the leader forgets a long response time early, if all responses in that period were at
-    /// least four times faster. At least 1.
+    /// The leader forgets a long response time early if, for this number of ticks, all responses were at least four times faster.
+    /// At least 1.
     /// </summary>
     public int RecoveryTicks { get; init; } = 400;
 

@@ -52,8 +52,8 @@ public sealed class SnapshotTransfer
 
         if (response.NextOffset == Offset || response.NextOffset > _lastPieceEnd)
         {
-            // The follower has made no progress. An offset after the last sent byte does not count as progress, because it comes
-            // from an earlier transfer of the same snapshot. If the follower is responding to a message that was sent after the
+            // The follower has made no progress. (An offset beyond the bytes sent so far is not progress: that offset comes from
+            // an earlier transfer of the same snapshot.) If the follower is responding to a message that was sent after the
             // piece, the piece was lost and must be resent.
             IsPieceInFlight &= response.Number <= _lastPieceNumber;
             return true;

@@ -162,7 +162,7 @@ public static class DataFolder
     }
 
     /// <summary>
-    /// Deletes the files that were set aside earlier. Otherwise they could not be told apart from the files that are set aside
+    /// Deletes the files that were set aside earlier. Otherwise the old files would be mixed with the files that are set aside
     /// now.
     /// </summary>
     private static void DeleteFilesSetAsideEarlier(IFileSystem files)

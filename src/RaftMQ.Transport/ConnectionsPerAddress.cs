@@ -58,7 +58,7 @@ public sealed class ConnectionsPerAddress(int max)
             return null;
         }
 
-        // Check the address too, because the network prefix of ::1 is not a loopback address.
+        // Check for loopback on the address itself, not only on its network: the /64 network of ::1 is not a loopback address.
         IPAddress network = RemoteNetwork.Of(address);
         return IPAddress.IsLoopback(address) || IPAddress.IsLoopback(network) ? null : network;
     }

@@ -11,7 +11,9 @@ public sealed record PeerTimeouts
     /// </summary>
     public TimeSpan Stall { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long the last messages of an unreachable peer are still delivered. Default 500 ms.</summary>
+    /// <summary>
+    /// How long a node keeps delivering the messages of an unreachable peer before it reports the peer as down. Default 500 ms.
+    /// </summary>
     public TimeSpan Drain { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The wait before the first retry of a connection. The wait doubles with each retry. Default 20 ms.</summary>

@@ -53,7 +53,8 @@ public sealed record InstallSnapshot(
 /// <param name="Number">The sequence number of the request, or of a later request of the same transfer.</param>
 /// <param name="IsBusy">
 /// Whether the follower temporarily rejects pieces, because it is still writing a piece or has recently failed to store a piece.
-/// When the write completes, <paramref name="NextOffset"/> rises although the leader has sent no further piece.
+/// When the write completes, a later response has a higher <paramref name="NextOffset"/>, even if the leader has sent no further
+/// piece.
 /// </param>
 public sealed record InstallSnapshotResponse(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long NextOffset, bool IsInstalled, ulong ReadRound,

@@ -62,7 +62,7 @@ public sealed record AppendEntries(
 /// <param name="Conflict">
 /// On failure: a hint where the logs differ (§5.3). The hint is the term of the follower's entry at the request's previous index,
 /// and the first index with that term. If the follower's log is too short, the hint is the index after its last entry, with term
-/// 0. A zero position means that the leader must not retry with other entries.
+/// 0. A zero position means that there is no hint, and the leader must not retry with earlier entries.
 /// </param>
 /// <param name="ReadRound">The read round of the request.</param>
 /// <param name="AcceptsPublishes">Whether the follower's disk has space for publishes (docs/decisions/0009).</param>
@@ -129,8 +129,8 @@ public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : Me
 /// Otherwise zero.
 /// </param>
 /// <param name="RemovedAt">
-/// The position of the latest committed configuration that the sender knows, if that configuration does not contain the receiver.
-/// Otherwise zero.
+/// Zero if the receiver is a member of the latest committed configuration that the sender knows. Otherwise the log position of
+/// that configuration.
 /// </param>
 public sealed record HistoryNotice(ServerId From, ServerId To, Term Term, LogIndex MatchIndex, LogPosition RemovedAt)
     : Message(From, To, Term);

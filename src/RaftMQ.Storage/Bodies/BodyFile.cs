@@ -42,7 +42,8 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
     }
 
     /// <summary>
-    /// Reads records sequentially. Stops when all parts are found, or when the index has a point that is closer to the next part.
+    /// Reads records sequentially. Stops when all parts are found, or when the sparse index offers a starting point closer to the
+    /// next wanted part.
     /// </summary>
     private void ReadFrom(SegmentReader reader, PartSearch search)
     {

@@ -4,15 +4,15 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// Writes a body file that is a copy of parts of entries. The caller adds the parts in small steps and syncs after each step.
-/// These syncs do not start a new write unit on a new page, as they do in the log. No reader needs separate units here, because
-/// the file becomes valid only when it is complete and renamed.
+/// Writes a body file that is a copy of parts of entries. The caller adds the parts in small steps and syncs after each step. In
+/// the log, writing continues on a new page after each sync, so that a crash cannot damage synced data. A body file needs no such
+/// padding, because the file becomes valid only when it is complete and renamed.
 /// </summary>
 internal sealed class BodyFileWriter : IDisposable
 {
     /// <summary>
-    /// The sequence number that marks a body file as a copy, in the file's header. A log segment has a sequence number of 1 or
-    /// more, and keeps the number when it is renamed to a body file.
+    /// The sequence number that marks a body file as a copy, in the file's header. A body file that is a renamed log segment
+    /// keeps the segment's sequence number, which is 1 or more.
     /// </summary>
     public const ulong SequenceOfCopy = 0;
 

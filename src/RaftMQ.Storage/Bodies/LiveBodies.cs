@@ -4,9 +4,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
-/// The set of live parts: the byte ranges of log entries that contain the messages of a snapshot. Neither the snapshot nor any
-/// later state needs the other bytes of the entries that the snapshot covers. So the other bytes may be deleted once this
-/// snapshot is the oldest. Adjacent messages are merged into one part. A part uses 7 to 8 bytes of memory.
+/// The set of live parts: the byte ranges of log entries that contain the messages of a snapshot. All other bytes of the entries
+/// that the snapshot covers may be deleted once this snapshot is the oldest, because no later state needs those bytes. Adjacent
+/// messages are merged into one part. A part uses 7 to 8 bytes of memory.
 /// </summary>
 public sealed class LiveBodies
 {

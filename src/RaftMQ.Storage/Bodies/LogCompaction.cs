@@ -146,7 +146,7 @@ public sealed class LogCompaction(
             bool isWorthwhile = last > at || liveBytes + CopyOverheadBytes < first.Bytes / 2;
             if (!isWorthwhile)
             {
-                // End the step although nothing was written, because searching the list of live bodies takes time too.
+                // Yield to the caller even though nothing was written, because searching the list of live bodies also takes time.
                 yield return 0;
                 continue;
             }

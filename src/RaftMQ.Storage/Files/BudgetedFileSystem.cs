@@ -53,7 +53,10 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <summary>The working space in bytes: the space that consuming and a snapshot use before they can free any space.</summary>
+    /// <summary>
+    /// The working space in bytes. Consuming messages and saving a snapshot both free space, but must first write this many
+    /// bytes.
+    /// </summary>
     private long NeededBytes => _reserveBytes + _snapshotBytes;
 
     private Dictionary<string, TrackedFile> TrackedFiles => _trackedFiles ??= TrackFiles();
@@ -139,7 +142,7 @@ public sealed class BudgetedFileSystem : IFileSystem
         var trackedFiles = new Dictionary<string, TrackedFile>(StringComparer.Ordinal);
         foreach (string name in _files.List())
         {
-            // The file may belong to another program, so it is not opened.
+            // Do not open the file here, because the file may belong to another program.
             var trackedFile = new TrackedFile(name);
             Grow(trackedFile, _files.LengthOf(name));
             trackedFiles.Add(name, trackedFile);

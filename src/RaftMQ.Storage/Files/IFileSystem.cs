@@ -14,7 +14,8 @@ public interface IFileSystem
     long FreeBytes { get; }
 
     /// <summary>
-    /// The size limit of the folder in bytes, if the limit leaves less free space than the disk has. Otherwise null.
+    /// The size limit of the folder in bytes. Null if there is no limit, or if the disk would be full before the folder reaches
+    /// the limit.
     /// </summary>
     long? BudgetInForce => null;
 
@@ -22,7 +23,8 @@ public interface IFileSystem
     long FreeBytesOfDisk => FreeBytes;
 
     /// <summary>
-    /// The free space in bytes, including the extra space by which a folder that already exceeds its size limit may still grow.
+    /// The free space in bytes, including the reserve. The reserve is the amount by which a folder may still grow if the folder
+    /// already exceeds its size limit.
     /// </summary>
     long FreeBytesWithReserve => FreeBytes;
 

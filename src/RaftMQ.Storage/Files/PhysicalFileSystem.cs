@@ -100,8 +100,8 @@ public sealed class PhysicalFileSystem : IFileSystem
         }
         catch (FileNotFoundException) when (_isReadOnly)
         {
-            // Every node creates the lock file at startup, so no process is using a folder without that file. Return a dummy
-            // lock, because creating the file would change a read-only folder.
+            // The folder has no lock file. Every node creates that file at startup, so no process is using this folder. Return a
+            // dummy lock, because creating the file would change a read-only folder.
             return new MemoryStream();
         }
         catch (IOException e) when (NativeFiles.IsLocked(e))

@@ -15,8 +15,8 @@ public readonly record struct ServerIdentity(ClusterId Cluster, ServerId Server)
 {
     /// <summary>
     /// The only cluster that an uninitialised node may join, if set. This is the cluster that the node was told to join, or the
-    /// cluster of its damaged folder that was set aside. If this property is set, the node never creates a cluster. Otherwise
-    /// nodes that lost their data could form a new cluster without the entries that they had acknowledged.
+    /// cluster of its damaged folder that was set aside. If this property is set, the node never creates a cluster. Without this
+    /// rule, nodes that lost their data could form a new cluster without the entries that they had acknowledged.
     /// </summary>
     public ClusterId Joins { get; init; }
 

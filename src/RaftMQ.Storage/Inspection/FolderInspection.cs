@@ -117,9 +117,9 @@ public sealed record FolderInspection
             snapshots.CompareWith(log.Journal);
         }
 
-        // The cluster id is in the bootstrap entry, which may not have been found. In a damaged log, the entry may come after the
-        // damage. If the first segments were deleted, the entry is in a snapshot or is lost. Compare the identity with the log
-        // only if the cluster is known.
+        // Compare the identity with the log only if the log's cluster id is known. The id comes from the bootstrap entry, and the
+        // inspection can miss that entry in two cases: the log is damaged, or the first segments were deleted and there is no
+        // snapshot.
         bool isClusterKnown = found.Cluster.IsSet || (found.IsWhole && !(log.HasDeletedSegments && snapshots.Oldest is null));
         if (isClusterKnown && identity?.ValidateLog(found.Cluster) is { } error)
         {

@@ -72,7 +72,8 @@ internal sealed class LogChecker(int indexIntervalBytes)
     /// <returns>A description of the missing entries, or null.</returns>
     public string? StartAfter(SnapshotMetadata? oldest)
     {
-        // A damaged log is not checked: a truncation after the damage may show where the log really begins.
+        // Skip this check for a damaged log, because the start of that log is uncertain: a truncation after the damage could
+        // change the start.
         string? missing = _isBroken ? null : SnapshotRules.MissingBefore(_journal, oldest);
         _journal.StartAfter(oldest?.Last.Index ?? LogIndex.Zero);
         return missing;
@@ -182,8 +183,8 @@ internal sealed class LogChecker(int indexIntervalBytes)
                 _last = _journal.Last;
                 break;
             case RecordType.Truncation when record.Index > 0:
-                // The entry that is last after the truncation may lie before the damage, so its term is unknown. Use term zero,
-                // so that the next entry may have any term.
+                // The truncation makes an earlier entry the last entry. That entry may lie before the damage, so its term is
+                // unknown. Use term zero, so that the next entry may have any term.
                 _last = new LogPosition(new LogIndex(record.Index - 1), Term.Zero);
                 break;
             case RecordType.HardState:

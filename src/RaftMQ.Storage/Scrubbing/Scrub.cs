@@ -7,9 +7,9 @@ namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>
 /// Scrubbing: re-reads the files in small steps and verifies all checksums. So damage is found early, while the other nodes still
-/// have the data. Each file is first evicted from the page cache, which would hide damage on the disk.
-/// The scrub covers body files, snapshots, and all log segments except the current segment. Files that are deleted or replaced
-/// during a pass are skipped.
+/// have the data. Each file is first evicted from the page cache, because cached pages would hide damage on the disk. The scrub
+/// covers body files, snapshots, and all log segments except the current segment. Files that are deleted or replaced during a
+/// pass are skipped.
 /// </summary>
 public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies, SnapshotStore snapshots, WalOptions sizes)
 {
@@ -26,8 +26,8 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Reads and checks about <paramref name="bytes"/> bytes. A record is always read whole. If a large record exceeds the
-    /// amount, the next steps read less to compensate.
+    /// Reads and checks about <paramref name="bytes"/> bytes. A record is always read whole. If a step reads too much because of
+    /// a large record, the next steps read less.
     /// </summary>
     /// <returns>Whether the pass is complete. If so, the next step begins a new pass.</returns>
     /// <exception cref="StorageDamagedException">Data has changed or cannot be read.</exception>

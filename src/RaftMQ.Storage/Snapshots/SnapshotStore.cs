@@ -36,7 +36,7 @@ public sealed class SnapshotStore : IDisposable
 
     /// <summary>
     /// Whether only the newest snapshot is kept, because disk space is short. The flag applies until the next snapshot is
-    /// written. At startup, the caller sets this flag if the state can no longer be restored from the log without a snapshot.
+    /// written. The caller also sets this flag at startup if the log alone can no longer restore the state.
     /// </summary>
     public bool IsAlone { get; set; }
 
@@ -122,7 +122,7 @@ public sealed class SnapshotStore : IDisposable
     }
 
     /// <summary>
-    /// Keeps the snapshots that are being sent to other nodes, in addition to the newest snapshots. Deletes all others at once.
+    /// Keeps the newest snapshots and the snapshots that are being sent to other nodes. Deletes all other snapshots immediately.
     /// </summary>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public void Keep(IReadOnlyList<LogPosition> beingSent)

@@ -16,7 +16,7 @@ namespace RaftMQ.Storage.Transfer;
 /// </summary>
 internal static class InstallFiles
 {
-    /// <summary>The name of the received snapshot file, from when it is complete until it is installed.</summary>
+    /// <summary>The name of a completely received snapshot file that is not installed yet.</summary>
     public const string State = "install.state";
 
     /// <summary>The name of the first segment of the new log until it is installed.</summary>
@@ -102,9 +102,10 @@ internal static class InstallFiles
     }
 
     /// <summary>
-    /// Deletes the old files, renames the new files, and deletes the marker. The old segments are deleted after all other old
-    /// files, and before the new snapshot and body files are renamed. This order makes the method safe to repeat after a crash:
-    /// while an old segment exists, all snapshots and body files are old. When no old segment is left, all are new.
+    /// Completes the installation in this order: renames the new segment, deletes the old snapshots and body files, deletes the
+    /// old segments, renames the other new files, and deletes the marker. This order makes the method safe to repeat after a
+    /// crash. If an old segment still exists, all snapshots and body files with final names are old. If no old segment exists,
+    /// all those files are new.
     /// </summary>
     public static void Finish(IFileSystem files)
     {

@@ -21,8 +21,8 @@ internal sealed class Journal(int indexIntervalBytes)
     public HardState HardState { get; private set; }
 
     /// <summary>
-    /// The last entry. Null while <see cref="IsPositionKnown"/> is false. The term is zero if the position is known only from a
-    /// truncation.
+    /// The last entry. Null while <see cref="IsPositionKnown"/> is false. The term is zero if only a truncation record has shown
+    /// the index of the last entry, because that record has no term.
     /// </summary>
     public LogPosition? Last => IsPositionKnown ? new LogPosition(Terms.LastIndex, Terms.LastTerm) : null;
 
@@ -34,12 +34,14 @@ internal sealed class Journal(int indexIntervalBytes)
     public bool IsPositionKnown { get; private set; } = true;
 
     /// <summary>
-    /// Marks the position as unknown, because the first segments were deleted. The next entry or truncation sets the position.
+    /// Marks the index of the next entry as unknown, because the first segments were deleted. The next entry or truncation that
+    /// is replayed shows the index.
     /// </summary>
     public void MarkPositionUnknown() => IsPositionKnown = false;
 
     /// <summary>
-    /// If the position is still unknown, sets the position to that of an empty log whose next entry follows this index.
+    /// Makes the log an empty log whose next entry follows <paramref name="index"/>. Does nothing if
+    /// <see cref="IsPositionKnown"/> is already true.
     /// </summary>
     public void StartAfter(LogIndex index)
     {

@@ -59,7 +59,8 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
     }
 
     /// <summary>
-    /// Reads records sequentially. Stops when all parts are found, or when the index has a point that is closer to the next part.
+    /// Reads records sequentially. Stops when all parts are found, or when the sparse index offers a starting point closer to the
+    /// next wanted part.
     /// </summary>
     private void ReadFrom(in IndexPoint from, PartSearch search)
     {

@@ -24,8 +24,8 @@ internal abstract record LogChange;
 internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange
 {
     /// <summary>
-    /// The index of the last entry. The writer increases this index for each further entry until it returns the update. So the
-    /// writer does not allocate one change per entry.
+    /// The index of the last entry. The writer increases this index for each further entry, instead of allocating one object per
+    /// entry. The index is final once the writer has returned the update.
     /// </summary>
     public LogIndex Last { get; set; } = Place.Index;
 }

@@ -58,8 +58,8 @@ public sealed class LogWriter : IDisposable
     private SegmentWriter Segment => _segment!;
 
     /// <summary>
-    /// Returns how many spare segments must be ready for a write. The count includes one extra segment for the next start, which
-    /// copies the last segment.
+    /// Returns how many spare segments must be ready for a write. The count includes one extra segment, because recovery at the
+    /// next start needs space to copy the last segment.
     /// </summary>
     public int SparesFor(in WalWrite write)
     {
@@ -188,7 +188,8 @@ public sealed class LogWriter : IDisposable
     /// </summary>
     /// <param name="metadata">The snapshot. Its file is complete and durable, but still has a temporary name.</param>
     /// <param name="hardState">
-    /// The new term and vote, or null to keep the current values. The new values are lost if a crash leaves the old log in place.
+    /// The new term and vote, or null to keep the current values. The new values are lost if the node crashes before the new log
+    /// is valid.
     /// </param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>

@@ -57,8 +57,8 @@ internal readonly record struct RecordHeader
     public byte Kind { get; init; }
 
     /// <summary>
-    /// For an entry or a part: the entry's index. For a truncation: the first removed index. For a hard state: the node that got
-    /// the vote.
+    /// For an entry or a part: the entry's index. For a truncation: the first removed index. For a hard state: the node id of the
+    /// server that this server voted for.
     /// </summary>
     public ulong Index { get; init; }
 
@@ -67,7 +67,7 @@ internal readonly record struct RecordHeader
     /// </summary>
     public ulong Term { get; init; }
 
-    /// <summary>For an entry: its time. For a hard state: the incarnation that got the vote.</summary>
+    /// <summary>For an entry: its time. For a hard state: the incarnation of the server that this server voted for.</summary>
     public ulong Extra { get; init; }
 
     /// <summary>The size of the record with its payload, without padding.</summary>

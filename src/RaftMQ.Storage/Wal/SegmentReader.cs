@@ -61,7 +61,7 @@ internal sealed class SegmentReader
         int offset = Page.AlignRecord(End);
 
         // Data on the same page as the last valid record belongs to the same unit. If there is such data, the crash interrupted
-        // this unit and not the next unit.
+        // the unit of the last valid record, not the next unit.
         bool doesLastUnitContinue = _window.SkipZeros(offset) < nextUnit;
         while (TryFind(offset, out offset, out RecordHeader header))
         {

@@ -135,8 +135,8 @@ internal sealed class SegmentWriter : IDisposable
     {
         if (bytes > _buffer.Length)
         {
-            // Beyond the usual buffer size, grow only by what the record and its padding need. Doubling for a large record would
-            // waste memory.
+            // Double the buffer only up to its usual size. For a larger record, add just enough space for the record and its
+            // padding, because doubling would waste memory.
             Array.Resize(ref _buffer, Math.Max(Page.AlignUp(bytes), Math.Min(_buffer.Length * 2, _writeAheadBytes)));
         }
     }

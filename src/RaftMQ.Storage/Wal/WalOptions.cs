@@ -16,8 +16,8 @@ public sealed record WalOptions
 
     /// <summary>
     /// The disk space in bytes that is reserved for use when the disk is full: two segments for the log entries that consuming
-    /// writes, and a quarter of a segment for a snapshot. These entries fill the first segment and continue in the second. The
-    /// snapshot then allows the first segment to be deleted.
+    /// writes, and a quarter of a segment for a snapshot. Two segments are needed because a snapshot can free the first segment
+    /// only after the log has moved on to the second.
     /// </summary>
     public long ReserveBytes => (2L * SegmentBytes) + (SegmentBytes / 4);
 

@@ -53,7 +53,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         Tail = [.. _tail],
     };
 
-    /// <summary>Deletes temporary files. This also frees the space that is needed to write the last segment again.</summary>
+    /// <summary>Deletes temporary files. This also frees the space that recovery needs to copy the last segment.</summary>
     private void DeleteTemporaryFiles()
     {
         foreach (string name in files.List())

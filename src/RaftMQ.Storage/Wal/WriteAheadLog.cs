@@ -139,7 +139,8 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Applies the changes that the writer has written to this log's state in memory. The updates must be applied in order.
+    /// Updates this log's state in memory with the changes that the writer has made on disk. The updates must be applied in
+    /// order.
     /// </summary>
     public void Apply(LogUpdate update)
     {
@@ -243,8 +244,8 @@ public sealed partial class WriteAheadLog : IDisposable
         {
             if (_spares.DiskIsFull && !IsHalfEmpty)
             {
-                // Use the reserve only when the current segment is more than half full. Until then, a snapshot may free enough
-                // space.
+                // Use the reserve only when the current segment is more than half full. While the segment is emptier, a snapshot
+                // may still free enough space in time.
                 UseReserve();
             }
 

@@ -76,8 +76,8 @@ internal static class HandshakeRules
         Understands(mine, theirs.Cluster) && Understands(theirs, mine.Cluster);
 
     /// <summary>
-    /// Whether a refusal resolves itself without an operator. That is the case if a node of the same cluster is refused as not a
-    /// member: one node's log may be old, and the second attempt is accepted (decision 13).
+    /// Whether a refusal resolves itself without an operator. True if a node of the same cluster is refused as not a member. The
+    /// log of one of the two nodes may just be outdated, so the second attempt is accepted (docs/decisions/0013).
     /// </summary>
     public static bool IsTemporary(ClusterId mine, ClusterId theirs, RefusalReason reason) =>
         reason == RefusalReason.NotAMember && mine.IsSet && mine == theirs;

@@ -230,8 +230,8 @@ internal sealed class Acceptor(LinkContext context)
     }
 
     /// <summary>
-    /// Whether to log the refusal. A node that is not a member retries forever, so each reason is logged once per node, for a
-    /// limited number of nodes.
+    /// Whether to log the refusal. A node that is not a member retries forever, so each reason is logged only once per node.
+    /// Refusals are logged only for a limited number of nodes.
     /// </summary>
     private bool ShouldLogRefusal(NodeId node, RefusalReason reason)
     {

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
-/// Closes stalled connections. One timer checks all connections, so that reads and writes need no timers. A timeout fires at most
-/// a quarter of its duration late.
+/// Closes stalled connections. One timer checks all connections, so that reads and writes need no timers. A timeout may fire
+/// late, by at most a quarter of its duration.
 /// </summary>
 internal sealed class ConnectionWatch(PeerTimeouts timeouts)
 {
@@ -41,7 +41,7 @@ internal sealed class ConnectionWatch(PeerTimeouts timeouts)
         }
         catch (OperationCanceledException)
         {
-            // The network stops.
+            // The network is stopping.
         }
     }
 }

@@ -74,7 +74,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         }
         catch (OperationCanceledException)
         {
-            // The link or the whole network stops. The loop in RunAsync ends.
+            // The link or the whole network is stopping, so the loop in RunAsync will end.
         }
     }
 
@@ -202,8 +202,9 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     }
 
     /// <summary>
-    /// Classifies a refusal. Two reasons are temporary: a node's identity has just changed, or a node is still connected to the
-    /// previous incarnation of the other node. For those, the retry follows soon and the peer is not reported as down.
+    /// Returns the dial result for a refusal. Two reasons are temporary: a node's identity has just changed, or a node is still
+    /// connected to the previous incarnation of the other node. For these two reasons, the dialler retries soon and does not
+    /// report the peer as down.
     /// </summary>
     private static DialResult ResultOf(RefusalReason reason) =>
         reason is RefusalReason.IdentityChanged or RefusalReason.OtherIncarnation ? DialResult.RetrySoon : DialResult.Refused;

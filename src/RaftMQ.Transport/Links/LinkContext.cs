@@ -10,7 +10,7 @@ internal sealed class LinkContext(
     PeerNetworkOptions options, ILogger logger, ServerIdentity self, SpokenVersions versions, IPeerEvents events,
     CancellationToken stopping)
 {
-    // An identity is too large to be replaced atomically, so the field holds a reference to a box.
+    // The identity of this node. The struct is too large to be written atomically, so it is wrapped in an object.
     private volatile IdentityBox _self = new(self);
     private volatile VersionsBox _versions = new(versions);
     private volatile IReadOnlyDictionary<NodeId, PeerLink> _links = new Dictionary<NodeId, PeerLink>();

@@ -60,7 +60,8 @@ internal sealed class NonBlockingSocketStream(Socket socket) : NetworkStream(soc
         }
         catch (Exception end) when (PeerConnection.IsEnd(end))
         {
-            // Close the socket, because no data may be sent after a gap. The reader will detect the closed socket.
+            // Some bytes may not have been sent, and later data must not follow such a gap. So close the socket. The reader will
+            // detect the closed socket.
             Socket.Dispose();
         }
     }

@@ -212,7 +212,9 @@ internal sealed class PeerConnection : IDisposable
         exception is IOException or SocketException or ObjectDisposedException or OperationCanceledException
             or AuthenticationException;
 
-    /// <summary>Formats an address. A dual-stack socket reports IPv4 addresses as ::ffff:10.0.0.2.</summary>
+    /// <summary>
+    /// Formats an address. An IPv4 address is shown as 10.0.0.2, although a dual-stack socket reports ::ffff:10.0.0.2.
+    /// </summary>
     private static string Describe(EndPoint? remote) => remote switch
     {
         IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped =>

@@ -135,9 +135,9 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     /// delivered first. Otherwise a late AppendEntries would make the peer look alive.
     /// </summary>
     /// <param name="hasEnded">
-    /// Whether the attempt was refused because no process listens at the peer's address. While the sockets of an exiting peer are
-    /// still closing, the first attempt may fail for another reason. A firewall may refuse connections too, so the process counts
-    /// as ended only if the peer has also closed its own connection.
+    /// Whether the attempt was refused because no process listens at the peer's address. This may be false for the first attempt
+    /// after the peer exits, because the peer's sockets are still closing. A firewall may refuse connections too, so the peer's
+    /// process counts as ended only if the peer has also closed its connection to this node.
     /// </param>
     public async ValueTask DialFailedAsync(bool hasEnded)
     {
@@ -256,8 +256,8 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     public Task WaitAsync(TimeSpan wait) => _redialNow.WaitAsync(wait, Stopping);
 
     /// <summary>
-    /// Whether to log a refusal. The same refusal may repeat every second, so it is logged only once until the link has been up
-    /// again.
+    /// Whether to log a refusal. The same refusal may repeat every second, so a refusal is logged only once. After the link has
+    /// been up, the refusal is logged again.
     /// </summary>
     /// <param name="dialled">True if this node opened the connection, false if the peer did.</param>
     public bool ShouldLogRefusal(RefusalReason reason, bool dialled)

@@ -15,9 +15,9 @@ internal static class PeerSocket
     private const int KeepAliveProbes = 3;
 
     /// <summary>
-    /// How long sent data may stay unacknowledged before the connection is closed. TCP retransmits after 0.2 s, 0.4 s, 0.8 s and
-    /// so on. So after a network outage, an old connection stays silent for about as long as the outage lasted, while a new
-    /// connection works at once. A lower timeout would close the connection after only a few lost packets.
+    /// How long sent data may stay unacknowledged before the connection is closed. Reconnecting is faster than waiting: TCP
+    /// doubles its retransmission delay (0.2 s, 0.4 s, 0.8 s and so on), so after a network outage an old connection stays silent
+    /// for about as long as the outage lasted. A lower timeout would close the connection after only a few lost packets.
     /// </summary>
     private const int UserTimeoutMilliseconds = 4_000;
 

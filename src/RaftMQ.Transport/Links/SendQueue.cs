@@ -39,8 +39,9 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     /// <summary>
-    /// The length of a burst: 50 microseconds, in <c>Stopwatch</c> ticks. A message that comes within this time after an
-    /// immediate send is left to the writer task. So the many messages of one replica step are sent with one system call.
+    /// The length of a burst: 50 microseconds, in <c>Stopwatch</c> ticks. After one message was sent on the caller's thread, all
+    /// messages within this time are queued for the writer task. So the many messages of one replica step are sent with one
+    /// system call.
     /// </summary>
     private static readonly long BurstTimestamps = Stopwatch.Frequency / 20_000;
 
