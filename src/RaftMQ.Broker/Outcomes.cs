@@ -51,10 +51,10 @@ public static class Outcomes
             : new Problem(reason, $"\"{exchange}\"");
     }
 
-    /// <summary>The problem of an exchange that does not exist.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for an exchange that does not exist.</summary>
     public static Problem NoSuchExchange(string name) => new(Reason.NoSuchExchange, $"\"{name}\"") { Exchange = name };
 
-    /// <summary>The problem of a queue that does not exist.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a queue that does not exist.</summary>
     public static Problem NoSuchQueue(string queue) => new(Reason.NoSuchQueue, $"\"{queue}\"") { Queue = queue };
 
     /// <summary>RabbitMQ's error text for a virtual host that has reached its queue limit; null for any other reply.</summary>
@@ -63,10 +63,10 @@ public static class Outcomes
             ? $"cannot declare queue '{queue}': queue limit in vhost '{virtualHost}' ({reply.Limit}) is reached"
             : null;
 
-    /// <summary>The problem of a user that does not exist.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a user that does not exist.</summary>
     public static Problem NoSuchUser(string name) => new(Reason.NoSuchUser, $"\"{name}\"");
 
-    /// <summary>The problem of a virtual host that does not exist.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a virtual host that does not exist.</summary>
     public static Problem NoSuchVirtualHost(string name) => new(Reason.NoSuchVirtualHost, $"\"{name}\"")
     {
         Advice = $"create it with PUT /v1/vhosts/{Uri.EscapeDataString(name)}",
@@ -206,7 +206,7 @@ public static class Outcomes
     private static Problem OfTheCluster(Reason reason, EngineLimit limit, long value, string what) =>
         new(reason, what) { Limit = value, Setting = $"limits.{ClusterLimits.NameOf(limit)}" };
 
-    /// <summary>The problem of a request that needs a leader while no leader is known.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a request that needs a leader while no leader is known.</summary>
     public static Problem NoLeader(NodeStatus status) => status.Phase switch
     {
         NodePhase.Recovering => new Problem(Reason.NotReady),

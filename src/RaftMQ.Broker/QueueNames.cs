@@ -16,7 +16,7 @@ public static class QueueNames
     /// </summary>
     public static Problem? CheckExisting(string name) => Check(name, allowsSlashes: true);
 
-    /// <summary>The problem of a name that is not allowed.</summary>
+    /// <summary>Creates the <see cref="Problem"/> for a name that is not allowed.</summary>
     /// <param name="what">What is wrong with the name.</param>
     public static Problem Refused(string what) => new(Reason.BadQueueName, what)
     {
