@@ -3,10 +3,10 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// The clock for the timestamps of log entries. It starts at the time of the last entry and advances with the monotonic clock. It
-/// runs up to twice as fast while it is behind the wall clock, and half as fast while it is ahead. So a forward jump of the wall
-/// clock does not expire everything at once, and a backward jump does not stop log time. The clock stops at the latest time that
-/// the queues can store.
+/// The clock for the timestamps of log entries. The clock starts at the time of the last entry and advances with the monotonic
+/// clock. To follow the wall clock, it runs up to twice as fast while it is behind, and half as fast while it is ahead. So a
+/// forward jump of the wall clock does not expire everything at once, and a backward jump does not stop log time. The clock stops
+/// at the latest time that the queues can store.
 /// </summary>
 public sealed class LogClock
 {
@@ -38,8 +38,8 @@ public sealed class LogClock
     {
         if (entry.Milliseconds > Now.Milliseconds)
         {
-            // The timestamp already includes the time since the last tick. If that were counted again, the clock would run more
-            // than twice as fast.
+            // The entry's timestamp already includes the time since the last tick. The next tick must not add that time again, or
+            // the clock would run more than twice as fast.
             Now = entry;
             _started = false;
         }

@@ -12,7 +12,8 @@ namespace RaftMQ.Replica;
 /// entry with many dead letters the timer pauses.
 /// </summary>
 /// <param name="headers">
-/// Supplies entries with the headers of dead letters. They alternate with the entries that advance the time.
+/// Supplies the entries that carry the headers of dead letters. The timer alternates between these entries and the entries that
+/// advance the time.
 /// </param>
 internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource headers)
 {

@@ -134,8 +134,8 @@ public sealed class QueueReplica
 
     /// <summary>
     /// Until when this node may serve its connections, in monotonic milliseconds. Compare the value with a fresh clock reading
-    /// before each delivery, because the process may have been paused. Once the time is reached, all connections must be closed,
-    /// even if the time is extended later.
+    /// before each delivery, because the process may have been paused. When the clock reaches this value, the owner must close
+    /// all connections, even if the value increases later.
     /// </summary>
     public long ServesUntilMs => _cutOff.ServesUntilMs;
 
@@ -212,7 +212,7 @@ public sealed class QueueReplica
     {
         if (IsClusterIdle && inputs.Count > 0)
         {
-            // Update the clock: the last idle tick is too old for the deadline or the timestamp of a request.
+            // Update the clock first. The last tick of an idle node is too old to compute a request's deadline or timestamp.
             Observe(new ClockInput(monotonicMs, wallMs));
         }
 
@@ -228,7 +228,7 @@ public sealed class QueueReplica
 
         if (End is null && monotonicMs >= NextTickMs)
         {
-            // Ticks that were missed are not repeated in a burst. An election needs time in which messages can arrive.
+            // Skip missed ticks. A burst of ticks would end an election timeout before any message could arrive.
             _lastTickMs = Math.Max(NextTickMs, monotonicMs - TickMs);
             Observe(new TickInput(monotonicMs, wallMs));
         }
@@ -360,8 +360,9 @@ public sealed class QueueReplica
     internal void EndTurn()
     {
         // 1. Propose before Drain, so that the new entries share this turn's write and messages. The memory limit and the timer
-        // come first, because batches may use up the limit of uncommitted entries. The leader's own batches pass through the
-        // intake, so the sender precedes the intake. AnnounceCommit follows, because new entries carry the commit index anyway.
+        // propose first, because batches may use up the limit of uncommitted entries. The sender runs before the intake, because
+        // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
+        // entries carry the commit index.
         _memory.Update();
         _timer.Update();
         _sender.Update();
@@ -388,8 +389,8 @@ public sealed class QueueReplica
         _backups.Update();
         _relay.Update(_output, isDiskFull: _snapshots.MustFreeSpace, _backups.Snapshot);
 
-        // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this one. Then
-        // all requests end here, before step 6 can serve a read.
+        // 4. Apply, which completes operations. An entry may show that a later process of this node has replaced this process. In
+        // that case all requests end here, before step 6 can serve a read.
         _reads.Update(_output);
         HasWork = _applier.ApplyCommitted();
         if (_sender.IsReplaced && Core.OlderCopy is null)
@@ -398,8 +399,8 @@ public sealed class QueueReplica
             OnOlderCopy(Core.OlderCopy!);
         }
 
-        // 5. Step 4 has delivered messages whose payloads may be only on disk. The disk gets these reads first, because a
-        // received or a new snapshot deletes the files with the payloads.
+        // 5. Step 4 has delivered messages whose payloads may be only on disk. Request these payloads before any snapshot work,
+        // because installing or taking a snapshot deletes the files with the payloads.
         _contents.LoadNext();
         _relay.WritePieces(awaitsBodies: _contents.IsBusy);
         _snapshots.Update(isWanted: _backups.WantsSnapshot, isTruncating: _persister.IsTruncatingUpTo(AppliedIndex));
@@ -408,7 +409,7 @@ public sealed class QueueReplica
         // HasWork.
         _requests.ServeReads();
 
-        // 7. Report what has changed. The monitor notices that this node was removed, which the link targets depend on.
+        // 7. Report what has changed. The monitor runs before the link targets, which must know whether this node was removed.
         HasWork |= _monitor.Update() || _sender.HasWork;
         _version.Report();
         if (_links.Targets.Update())
@@ -425,11 +426,13 @@ public sealed class QueueReplica
     }
 
     /// <summary>
-    /// Whether a stop is complete. A stop transfers leadership, then waits for sent requests; both can time out.
+    /// Whether a stop is complete. A stopping node transfers leadership, and then waits for the requests that it has sent. Each
+    /// of the two steps has a timeout.
     /// </summary>
     private bool HasStopped(long nowMs)
     {
-        // Allow two attempts of one election timeout each, but no longer than the caller waits for the stop.
+        // Give the leadership transfer time for two attempts of one election timeout each. Limit the time, because the caller
+        // does not wait long for the stop.
         int handOverMs = Math.Clamp(2 * ElectionTimeoutMs, 1_000, 2_000);
         return nowMs - _stopStartedMs is { } elapsedMs
             && (IsHandingOver ? elapsedMs > handOverMs : !HasRequestsUnderWay || elapsedMs > handOverMs + LastRequestsMs);

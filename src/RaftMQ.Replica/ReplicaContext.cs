@@ -104,9 +104,9 @@ internal sealed class ReplicaContext(
     public long? VersionRefusedMs { get; set; }
 
     /// <summary>
-    /// Whether committed entries reach this node late. The reason is that a leader sends it a snapshot, that its disk stalls, or
-    /// that it refuses the version of the entries. A lagging node refuses clients at once. Otherwise they would wait until their
-    /// deadline, and then not know the outcome.
+    /// Whether committed entries reach this node late. There are three causes: the node is receiving a snapshot, its disk stalls,
+    /// or it does not support the version of the entries. A lagging node refuses requests at once. Otherwise the clients would
+    /// wait until their deadline, and the outcome would be unknown.
     /// </summary>
     public bool IsLagging => Core.IsCatchingUpBySnapshot || NowMs - WritingSinceMs >= LagLimitMs
         || NowMs - VersionRefusedMs < LagLimitMs;

@@ -114,7 +114,9 @@ public sealed record ReplicaOptions
     /// <summary>The memory of the process. If the state grows too large for it, the replica ends with an error message.</summary>
     public Heap Heap { get; init; } = Heap.Unlimited;
 
-    /// <summary>The time between two status reports. A leader's confirmation takes up to two of these intervals.</summary>
+    /// <summary>
+    /// The time between two status reports. A follower waits up to two of these intervals for the leader's confirmation.
+    /// </summary>
     internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);
 
     /// <summary>Whether the configuration names a node.</summary>

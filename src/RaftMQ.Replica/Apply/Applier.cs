@@ -35,7 +35,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     {
         if (context.Core.IsInstallingSnapshot)
         {
-            // The snapshot is about to replace the log. A message that a client received now would lose its payload.
+            // Apply nothing now. The snapshot is about to replace the log, so the payload of a delivered message would be lost.
             return false;
         }
 
@@ -182,9 +182,9 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     }
 
     /// <summary>
-    /// Returns the timestamp with which an entry is applied: never earlier than the time of the state. Raft normally rejects an
-    /// entry that has an earlier time than the previous entry, but cannot check this if the previous entry is not in memory. In
-    /// that case every node corrects the time here, in the same way.
+    /// Returns the timestamp with which an entry is applied. The timestamp is never earlier than the time of the state. Raft
+    /// normally rejects an entry that has an earlier time than the previous entry. But Raft cannot check the time if the previous
+    /// entry is not in memory. In that case every node corrects the time here, in the same way.
     /// </summary>
     public static LogTime TimeFor(QueueEngine machine, LogTime stated) => new(Math.Max(stated.Milliseconds, machine.LastTimeMs));
 

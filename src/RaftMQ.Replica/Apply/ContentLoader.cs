@@ -53,9 +53,9 @@ internal sealed class ContentLoader(ReplicaContext context)
     }
 
     /// <summary>
-    /// Whether a request still waits for a payload that it found in the state at the given index or earlier. A new snapshot would
-    /// release the log entry with that payload. Reads that the disk already has do not count, because the disk completes them
-    /// before it writes a snapshot.
+    /// Whether a request still waits for a payload that the request found in the state at the given index or earlier. A new
+    /// snapshot would allow the log entry with that payload to be deleted. Reads that were already passed to the disk do not
+    /// count, because the disk completes these reads before it writes a snapshot.
     /// </summary>
     public bool IsWaitingUpTo(LogIndex index) => _waiting.Any(waiting => waiting.Request.AppliedIndex <= index);
 

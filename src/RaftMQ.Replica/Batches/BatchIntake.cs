@@ -51,7 +51,8 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     /// <summary>Adds an entry that needs no check, because this node has made it.</summary>
     public void Add(ServerId from, ReadOnlyMemory<byte> entry)
     {
-        // One batch is always accepted, however large it is. A node exceeds the limit only when it retransmits batches.
+        // Drop the batch if too many bytes of its node are waiting, which happens only when the node retransmits batches. If
+        // nothing of the node is waiting, accept a batch of any size.
         long bytes = _waitingBytes.GetValueOrDefault(from);
         if (bytes == 0 || bytes + entry.Length <= BatchWindow<PendingOperation>.MaxSentBytes)
         {
@@ -65,7 +66,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     {
         if (context.Core.Role != Role.Leader || context.Core.CurrentTerm != _term)
         {
-            // Every node sends its batches again to the leader of each new term.
+            // Drop the waiting batches of the old term. Every node sends its batches again to the leader of a new term.
             _term = context.Core.CurrentTerm;
             _waiting.Clear();
             _waitingBytes.Clear();

@@ -24,8 +24,8 @@ internal sealed class BatchOrder
         run is { HasEnded: false } live && number == LastOf(live) + 1;
 
     /// <summary>
-    /// Whether the sequence number of a batch is beyond the window that a node may have in flight. This means that the state
-    /// machine has cut an earlier batch, and that the sender has applied this cut while this node has not.
+    /// Whether the sequence number of a batch is beyond the window that a node may have in flight. Such a number means that an
+    /// earlier batch was cut (executed only in part). The sender has already applied the cut batch, but this node has not.
     /// </summary>
     public static bool FollowsCut(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number > live.LastBatch + Batch.MaxInFlight;

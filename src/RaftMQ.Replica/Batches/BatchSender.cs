@@ -8,8 +8,9 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// Sends the requests of this node. It opens a run for this process when there is something to send, or when the previous process
-/// still has a run. It sends each batch to the leader of each term until the batch is applied here.
+/// Sends the requests of this node to the leader in batches. Each batch is sent again to every new leader until this node has
+/// applied the batch. This class also opens a run for this process, when there is something to send or when the run of the
+/// previous process is still open.
 /// </summary>
 internal sealed class BatchSender
 {
@@ -143,7 +144,8 @@ internal sealed class BatchSender
             return _window.OnApplied(results, _context.NowMs);
         }
 
-        // The batch's sequence number is used up. The requests that were sent with it get no results, and time out.
+        // The unknown batch has used up a sequence number. The requests that this node sent under that number get no results, and
+        // time out.
         _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
         _window.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
         return [];

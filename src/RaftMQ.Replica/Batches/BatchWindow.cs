@@ -25,8 +25,8 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     public const int MaxSentBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of messages that a batch of several requests delivers or settles. The limit keeps the state machine
-    /// from cutting the batch.
+    /// The maximum number of messages that a batch of several requests delivers or settles. Without this limit, a batch could
+    /// take so much work that the state machine would execute only a part of the batch.
     /// </summary>
     public const int MaxBatchMessages = 16_384;
 
@@ -116,8 +116,8 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
 
     /// <summary>
     /// Called when this node has applied one of its own batches. Requests that were not executed return to the waiting requests.
-    /// These are the rest of a request list and, if the state machine cut the batch, the rest of this batch and all later
-    /// batches.
+    /// This affects the rest of a partly sent request list. If the state machine cut the batch (executed only a part), it also
+    /// affects the rest of this batch and all later batches.
     /// </summary>
     /// <returns>The executed requests, in the order of the results.</returns>
     public IReadOnlyList<BatchPart<TRequest>> OnApplied(EngineResults results, long nowMs)

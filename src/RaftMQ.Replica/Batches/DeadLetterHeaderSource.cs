@@ -22,7 +22,8 @@ internal sealed class DeadLetterHeaderSource(ReplicaContext context, ContentLoad
     private const int FullDiskPauseMs = 1_000;
 
     /// <summary>
-    /// For each virtual host: the first queue in its last entry. The next entry of the virtual host begins after this queue.
+    /// For each virtual host: the id of the first queue in the host's previous log entry. The next entry begins after this queue,
+    /// so that the queues take turns.
     /// </summary>
     private readonly Dictionary<uint, uint> _lastQueues = [];
 

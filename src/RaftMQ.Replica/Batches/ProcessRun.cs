@@ -4,8 +4,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>
-/// The run of this process. A run is one process of a node, until the cluster ends it. This process asks for a run when it
-/// begins, and again if the cluster has ended the run although the process is alive.
+/// Tracks the run of this process. A run is the life of one node process, as the cluster records it. This process asks for a run
+/// at its start. It asks again if the cluster has ended the run although the process is alive.
 /// </summary>
 /// <param name="nonce">A random number, by which this process recognises its runs.</param>
 internal sealed class ProcessRun(uint node, ulong nonce)

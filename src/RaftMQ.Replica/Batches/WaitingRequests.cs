@@ -8,8 +8,8 @@ namespace RaftMQ.Replica.Batches;
 /// Holds the requests of this node that are not in a batch yet, and decides the order in which they are sent
 /// (docs/decisions/0030). Virtual hosts take turns. Within a virtual host the order is FIFO, except that <em>slow</em> clients
 /// wait in separate queues. A client is slow if its last requests took more work than an ordinary request may take. The slow
-/// clients of a virtual host share a window, which limits their work in flight. When the window is full, they wait until all of
-/// this work is applied, and then pause for the same time again. So they use at most half of the time of the replicas.
+/// clients of a virtual host share a limit on their work in flight. When they reach the limit, they wait until this work is
+/// applied, and then pause for as long as the work took. So slow clients use at most half of the time of the replicas.
 /// </summary>
 internal sealed class WaitingRequests<TRequest>
     where TRequest : IBatchedRequest
@@ -36,12 +36,15 @@ internal sealed class WaitingRequests<TRequest>
     private long WindowWork => Math.Max(1, MaxWorkPerEntry / 2);
 
     /// <summary>
-    /// The extra work of a virtual host in one entry above which its clients can become slow. A smaller amount, for example from
-    /// a subscription or a rare fan-out, is ignored.
+    /// A threshold in steps. A client can become slow only if its virtual host causes more extra work than this in one entry. A
+    /// smaller amount, for example from a subscription or a rare fan-out, is ignored.
     /// </summary>
     private long NoticeableWork => MaxWorkPerEntry / 64;
 
-    /// <summary>If clients that were not slow cause this much extra work in one entry, their whole virtual host pauses.</summary>
+    /// <summary>
+    /// A threshold in steps. A whole virtual host pauses if its ordinary (not slow) clients cause more extra work than this in
+    /// one entry.
+    /// </summary>
     private long SurprisingWork => MaxWorkPerEntry / 8;
 
     public void Add(TRequest request)
@@ -102,7 +105,8 @@ internal sealed class WaitingRequests<TRequest>
         Remove(tenant);
         tenant.WorkInFlight += part.ExpectedWork;
 
-        // The rest of a list returns here only when this part is applied. Until then, later requests must not be sent.
+        // If only a part of a list is sent, the rest is queued again when that part is applied. Later requests must wait, or they
+        // would overtake the rest.
         bool isPartial = part.Request.AppliedCount + part.Count < part.Request.ListCount;
         if (isPartial || tenant.WorkInFlight >= WindowWork)
         {
@@ -340,7 +344,7 @@ internal sealed class WaitingRequests<TRequest>
                 return;
             }
 
-            // A client stays slow while a part of one of its lists may be in flight.
+            // Keep the estimate above 0 while a part of a request list may be in flight, so that the client stays slow.
             long least = Math.Max(client.ExtraWork / 2, SlowRest.IsOn && WorkInFlight > 0 ? 1 : 0);
             (client.ExtraWork, client.ExecutedMs, ProgressMs) = (Math.Max(extraWork, least), nowMs, nowMs);
             if (client.ExtraWork == 0)

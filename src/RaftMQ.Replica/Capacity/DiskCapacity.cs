@@ -42,8 +42,9 @@ internal sealed class DiskCapacity(ReplicaContext context)
         _space.BudgetBytes is { } budget ? new LimitReached(NodeLimit.DiskBudget, budget) : new LimitReached(NodeLimit.Disk, 0);
 
     /// <summary>
-    /// The rule that divides the disk among the virtual hosts. The rule is off if there is only one virtual host. It is also off
-    /// if this node's own disk is full: then the leader decides, because a majority may still have space.
+    /// The rule that divides the disk among the virtual hosts. The rule is off if there is only one virtual host. The rule is
+    /// also off if this node's own disk is full. In that case the leader decides whether to accept publishes, because a majority
+    /// may still have space.
     /// </summary>
     public DiskShare Share => new(IsFull || context.Machine.VirtualHosts().Count == 1 ? null : _space.UnusedBytes);
 
@@ -52,7 +53,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
         bool isChanged = input.Space != _space.Space;
         _space = input;
 
-        // Entries that were not accepted are not acknowledged. The leader sends them again later.
+        // Without space, Raft neither stores nor acknowledges new entries. The leader sends them again later.
         context.Core.HasSpaceForEntries = !IsExhausted;
         if (isChanged)
         {
@@ -134,7 +135,7 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>The voter with free space whose log is the longest.</summary>
-    /// <returns>Null if too few voters have free space: a new leader could not write either.</returns>
+    /// <returns>Null if too few voters have free space. In that case a new leader could not commit entries.</returns>
     private NodeId? FindTargetWithSpace()
     {
         Membership membership = context.Core.Membership!;

@@ -7,8 +7,9 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>
-/// Keeps <see cref="EngineLimits.MaxMemoryBytes"/> equal to the smallest memory budget of any voter, while this node leads. The
-/// limit goes through the log, so applying never depends on the memory of a node (docs/decisions/0030).
+/// The leader uses this class to keep <see cref="EngineLimits.MaxMemoryBytes"/> equal to the smallest memory budget of any voter.
+/// The limit is replicated through the log, so the result of an entry never depends on the memory of the node that applies it
+/// (docs/decisions/0030).
 /// </summary>
 internal sealed class MemoryLimit(ReplicaContext context)
 {
@@ -31,7 +32,7 @@ internal sealed class MemoryLimit(ReplicaContext context)
         long smallest = Math.Min(context.Options.MemoryBudgetBytes, EngineLimits.Highest);
         foreach (PeerProgress peer in context.Core.Peers)
         {
-            // If a voter has not reported its budget, assume the current limit: the limit may come from that voter.
+            // If a voter has not reported its budget, use the current limit as its budget. That voter may be the smallest.
             bool isVoter = context.Core.Membership!.Counts(peer.Server);
             smallest = isVoter ? Math.Min(smallest, _budgets.GetValueOrDefault(peer.Server, current)) : smallest;
         }

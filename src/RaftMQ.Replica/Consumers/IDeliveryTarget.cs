@@ -3,8 +3,8 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>
-/// Gets the messages of one subscribed consumer of this node. The replica calls the methods on its own thread, so they must not
-/// block.
+/// Gets the messages of one subscribed consumer of this node. The methods must not block, because they run on the replica's
+/// thread.
 /// </summary>
 public interface IDeliveryTarget
 {

@@ -7,9 +7,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Sets a damaged folder aside. The node then starts with an empty folder as a new incarnation, and the other nodes send it all
-/// data (docs/decisions/0006). If this would not help, or if the owner of the folder is unknown, the folder stays as it is and an
-/// operator must decide.
+/// Sets a damaged folder aside by renaming its files. The node then starts with an empty folder as a new incarnation, and the
+/// other nodes send it all data (docs/decisions/0006). If this repair cannot succeed, or if the owner of the folder is unknown,
+/// the folder stays unchanged and an operator must decide.
 /// </summary>
 public static class DamagedFolder
 {
@@ -54,8 +54,9 @@ public static class DamagedFolder
     }
 
     /// <summary>
-    /// Returns a reason if the folder belongs to another node or its owner is unknown; otherwise null. A node that does not know
-    /// the cluster of its folder could join the wrong cluster afterwards.
+    /// Checks that the folder belongs to this node. Returns null if it does, and otherwise the reason to refuse the repair. A
+    /// folder with an unknown owner is refused, too: without the folder's cluster id, the repaired node could join the wrong
+    /// cluster.
     /// </summary>
     private static string? ValidateOwner(IFileSystem files, NodeId node)
     {

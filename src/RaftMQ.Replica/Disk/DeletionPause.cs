@@ -1,9 +1,9 @@
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>
-/// Pauses compaction after it has deleted a large file. While a file system frees the blocks of a file, syncs of the log wait
-/// (measured on ext4 with discard: 15 ms for 16 MiB). Without pauses, a purge of a million messages delayed all commits for 300
-/// ms.
+/// Pauses compaction after compaction has deleted a large file. Syncs of the log are blocked while the file system frees the
+/// blocks of a file (measured on ext4 with discard: 15 ms for 16 MiB). Without pauses, a purge of a million messages delayed all
+/// commits for 300 ms.
 /// </summary>
 internal sealed class DeletionPause
 {

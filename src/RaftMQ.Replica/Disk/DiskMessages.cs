@@ -3,7 +3,10 @@ using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
-/// <summary>Tells the other worker that the log worker has made records durable. It is sent before the replica is told.</summary>
+/// <summary>
+/// Tells the <see cref="ReplicaDisk"/> that the log worker has made records durable. The log worker sends this message before it
+/// notifies the replica.
+/// </summary>
 /// <param name="Update">The changes that the log worker has made to the log.</param>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
@@ -19,8 +22,8 @@ public sealed record SparesRequired(int Count) : DiskWork;
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
 /// <summary>
-/// Asks the log worker to replace the log by a received snapshot. The log worker replies with <see cref="LogReplaced"/>. Until
-/// then the other worker does nothing else.
+/// Asks the log worker to replace the log by a received snapshot. The <see cref="ReplicaDisk"/> does nothing else until the log
+/// worker replies with <see cref="LogReplaced"/>.
 /// </summary>
 /// <param name="Metadata">The snapshot.</param>
 public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
@@ -28,7 +31,7 @@ public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
 /// <summary>The reply to <see cref="LogReplacement"/>.</summary>
 /// <param name="Update">The changes to the log; null if the log was not replaced.</param>
 /// <param name="DiskFull">
-/// The error message if the log was not replaced because the disk is full. Null if the log was replaced, or if only spare
-/// segments are missing.
+/// The error message if the log was not replaced because the disk is full. Null if the log was replaced. Also null if the log
+/// worker only needs more spare segments before it can replace the log.
 /// </param>
 public sealed record LogReplaced(LogUpdate? Update, string? DiskFull = null) : DiskWork;

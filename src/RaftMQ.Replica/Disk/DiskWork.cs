@@ -62,8 +62,8 @@ public sealed record SnapshotPieceWrite(SnapshotPiece Piece) : DiskWork;
 public sealed record NextSnapshotSize(long Bytes) : DiskWork;
 
 /// <summary>
-/// Lists the snapshots that are being sent to other nodes. The disk keeps these snapshots and all data that they need. A snapshot
-/// that was only in an earlier list may be deleted.
+/// Lists the snapshots that are being sent to other nodes. The disk keeps these snapshots and all data that they need. Each list
+/// replaces the previous list.
 /// </summary>
 /// <param name="Snapshots">The last entry of each snapshot.</param>
 public sealed record SnapshotsKept(IReadOnlyList<LogPosition> Snapshots) : DiskWork;
@@ -78,11 +78,11 @@ public sealed record SnapshotDropped : DiskWork;
 /// Writes a snapshot in small steps between other writes. Completed by <see cref="SnapshotSavedInput"/>. Only one snapshot is
 /// written at a time.
 /// </summary>
-/// <param name="FreesSpace">Whether the disk is full. Then no older snapshot is kept beside this one.</param>
+/// <param name="FreesSpace">Whether the snapshot is taken to free disk space. If true, all older snapshots are deleted.</param>
 public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork;
 
 /// <summary>
-/// Deletes the files of a damaged folder that were set aside. The replica asks for this when this server is a voter again and has
-/// all entries that were committed before. Completed by <see cref="AsideRemovedInput"/> if any files were deleted.
+/// Deletes the files of a damaged folder that were set aside. The replica requests the deletion when this server is a voter again
+/// and has caught up. Completed by <see cref="AsideRemovedInput"/> if any files were deleted.
 /// </summary>
 public sealed record AsideRemoval : DiskWork;

@@ -46,7 +46,7 @@ public sealed record MinorityRecovery(
         ApplyLog(folder, machine, cuts ?? new RecoveryCuts(), progress);
         EngineSnapshot state = machine.Capture();
 
-        // The last configuration contains the cluster version of the state.
+        // Take the cluster version of the recovered state from the last configuration.
         IReadOnlyList<LogEntry> known = recovered.Configurations;
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;
@@ -102,7 +102,8 @@ public sealed record MinorityRecovery(
     }
 
     /// <summary>
-    /// Combines frames into larger pieces. The reader syncs after each piece, and a frame may be only one small message.
+    /// Combines frames into larger pieces to save syncs. The restore syncs the disk after each piece, and a frame may hold only
+    /// one small message.
     /// </summary>
     private static IEnumerable<ReadOnlyMemory<byte>> Combine(IEnumerable<byte[]> frames)
     {

@@ -206,9 +206,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     }
 
     /// <summary>
-    /// Begins to write the requested snapshot once all its entries are in this node's log, because the next start requires these
-    /// entries. The log can be behind, because the replica applies entries that a majority has stored, even if its own disk is
-    /// slower. If this disk is full, the entries may never be written, so the snapshot is given up.
+    /// Begins to write the requested snapshot when all its entries are in this node's log, because a restart needs these entries.
+    /// The local log can be behind the state: the replica applies an entry as soon as a majority has stored the entry. If the
+    /// local disk is full, the entries may never be written, so this method cancels the snapshot.
     /// </summary>
     private void BeginEarlySnapshot(List<DiskResult> results)
     {
@@ -247,7 +247,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         }
         catch (DiskFullException)
         {
-            // The log worker waits until there is space.
+            // Keep the request for spare segments. The log worker waits until a later attempt finds space.
         }
     }
 

@@ -18,8 +18,8 @@ namespace RaftMQ.Replica.Disk;
 public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadata, long Bytes, LiveBodies Live)
 {
     /// <summary>
-    /// The size of the log and the body files up to the end of the snapshot, which an older snapshot may need. 0 if there is no
-    /// older snapshot.
+    /// The size in bytes of the log and the body files up to the snapshot's last entry. This data stays on disk because an older
+    /// snapshot may need it. 0 if there is no older snapshot.
     /// </summary>
     public long BytesBelow { get; init; }
 

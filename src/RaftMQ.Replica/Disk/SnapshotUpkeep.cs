@@ -86,8 +86,8 @@ internal sealed class SnapshotUpkeep
         Snapshots.Keeps(snapshot) ? _live.Find(listed => listed.Snapshot == snapshot).Live : null;
 
     /// <summary>
-    /// Keeps the snapshots that are being sent, in addition to the newest, and deletes the others with everything that only they
-    /// need.
+    /// Keeps the newest snapshot and the snapshots that are being sent. Deletes all other snapshots, and the data that only the
+    /// deleted snapshots needed.
     /// </summary>
     public void Keep(IReadOnlyList<LogPosition> beingSent)
     {
@@ -175,8 +175,8 @@ internal sealed class SnapshotUpkeep
     }
 
     /// <summary>
-    /// Starts to compact the log up to the end of the oldest snapshot. From this part of the log, later states need only bodies
-    /// that this snapshot needs, too.
+    /// Starts to compact the log up to the end of the oldest snapshot. Only the message bodies that this snapshot refers to are
+    /// kept, because no later state can need any other body from this part of the log.
     /// </summary>
     private void Compact()
     {

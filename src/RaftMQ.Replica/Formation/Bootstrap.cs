@@ -15,13 +15,14 @@ namespace RaftMQ.Replica.Formation;
 internal sealed class Bootstrap
 {
     /// <summary>
-    /// The time after the start in which this node does not report that it waits. Nodes that start together always wait a moment
-    /// for each other.
+    /// How long this node waits after its start before it reports that it is waiting for other nodes. A short wait is normal when
+    /// nodes start together.
     /// </summary>
     private const int QuietStartMs = 1_000;
 
     /// <summary>
-    /// How long this node assumes that a cluster exists after an initialised node with any id has connected to it.
+    /// How long this node assumes that a cluster exists, after a node that belongs to a cluster has connected. The connecting
+    /// node does not have to be a configured member.
     /// </summary>
     private const int ContactMs = 30_000;
 
@@ -60,7 +61,7 @@ internal sealed class Bootstrap
 
     /// <summary>
     /// Whether this node has the first entry, but the entry is not durable yet. During this time the node sends nothing. A peer
-    /// that had heard from this node would not send the entry again if a crash removed it.
+    /// takes any message as proof that this node has the entry, and would not resend the entry if a crash lost it.
     /// </summary>
     public bool IsBeingStored => _first is not null && !_isDurable;
 

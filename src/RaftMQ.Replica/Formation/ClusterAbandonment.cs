@@ -63,12 +63,13 @@ internal sealed class ClusterAbandonment(ReplicaContext context, PeerDirectory p
 
         if (peer?.Server == member.Server)
         {
-            // An incarnation joins one cluster only.
+            // An incarnation joins only one cluster, so a peer that has joined another cluster will never join this cluster.
             return !peer.Value.Cluster.IsSet || peer.Value.Cluster == context.Identity.Cluster;
         }
 
-        // A node with another incarnation has lost its data. It counts as gone only if clients have written nothing yet, because
-        // then no data is lost by leaving this cluster. A cluster with data is left only if it is outvoted (see Check).
+        // A node with another incarnation has lost its data. Count the member as gone only if clients have written nothing yet,
+        // so that leaving this cluster loses no data. A cluster with data is left only if a majority belongs to another cluster
+        // (see Check).
         bool isGone = peer is not null && HasOnlyFirstEntry && context.Options.Bootstrap == BootstrapPolicy.Majority;
         return !isGone;
     }

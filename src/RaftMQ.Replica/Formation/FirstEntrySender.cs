@@ -46,8 +46,8 @@ internal sealed class FirstEntrySender(ReplicaContext context, PeerDirectory pee
     }
 
     /// <summary>
-    /// Whether to send the entry to a server now. This node retries only if it is the leader or if there is no leader. Otherwise
-    /// the server would send it no messages, and this node would never learn that the entry has arrived.
+    /// Whether to send the entry to a server now. This node retries only if it is the leader or if there is no leader. A follower
+    /// does not retry: it gets no messages from other followers, so it would never learn that the entry has arrived.
     /// </summary>
     private bool IsDue(ServerId server)
     {

@@ -87,7 +87,8 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
             _members = context.Core.Membership!;
             OnMembersChanged(before, _members);
 
-            // Tell connected servers that were removed earlier. A server that this change removes learns of it from the log.
+            // Notify connected servers that an earlier change removed. A server that the current change removes sees its removal
+            // in the log.
             foreach (ServerId server in peers.Linked.Where(server => before?.Find(server.Node) is null))
             {
                 context.Core.SendRemovalNotice(server);
@@ -102,7 +103,7 @@ internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap
         addresses.MustCheckFile |= before is null && isListed;
         context.IsRemoved &= context.Core.KnowsItWasRemoved || !isListed;
 
-        // After a start the log says whether this node was a member before.
+        // After a start there is no earlier member list, so ask the log whether this node was ever a voter.
         bool wasListed = before is null ? context.Core.WasEverVoter : before.Find(Self) is not null;
         if (wasListed && !isListed)
         {

@@ -31,7 +31,7 @@ internal sealed class LeadershipTransfers(ReplicaContext context)
             return null;
         }
 
-        // There is only one attempt, because the leader accepts no proposals during a transfer.
+        // Try the transfer only once. Each attempt blocks clients, because the leader accepts no proposals during a transfer.
         change.Reason = change.HasBegun ? new TransferTimedOut() : Validate(transfer);
         change.HasBegun |= change.Reason is null && context.Core.TransferLeadership(transfer.To);
         return change.Reason is null && change.HasBegun ? null : ChangeOutcome.Refused;

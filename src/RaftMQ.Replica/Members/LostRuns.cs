@@ -7,9 +7,9 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Members;
 
 /// <summary>
-/// While this node leads, ends the run of a node that has been silent for a long time, or whose process has ended. Then other
-/// consumers get the messages that the node's consumers held. If the process is still alive, it has closed its connections by
-/// then (docs/decisions/0031), and opens a new run later.
+/// The leader uses this class to end the run of a node that has been silent for a long time, or whose process has ended. The
+/// messages that the node's consumers held then go to other consumers. If the process is still alive, it closes its client
+/// connections before the leader ends the run (docs/decisions/0031), and opens a new run later.
 /// </summary>
 /// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
@@ -57,8 +57,8 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// Whether the node of a run has been silent for its whole timeout. A new leader counts from the beginning, because the
-    /// previous leader may just have confirmed the node. A removed node counts as silent.
+    /// Whether the node of a run has been silent for its whole timeout. A new leader restarts the timeout, because the previous
+    /// leader may have sent the node a confirmation just before the election. A removed node counts as silent.
     /// </summary>
     private bool IsSilent(RunInfo run)
     {
@@ -72,8 +72,8 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     }
 
     /// <summary>
-    /// Whether the process of a node has ended. A single broken link can look like a dead process, so a majority must have seen
-    /// the end.
+    /// Whether the process of a node has ended. A majority must report the end, because a single broken link can look like a dead
+    /// process.
     /// </summary>
     private bool HasEnded(NodeId node) =>
         node.Value == _suspect.Node && peers.HasEnded(node) && context.NowMs - _suspect.SinceMs >= LooksDeadMs

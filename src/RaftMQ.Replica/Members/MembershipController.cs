@@ -132,7 +132,7 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
 
         if (!context.Core.HearsMajorityOf(target))
         {
-            // The voters may be reachable again soon.
+            // Wait instead of refusing the change, because the voters may be reachable again soon.
             change.Reason = new MajorityUnreachable(target.NewVoters.Count);
             return null;
         }

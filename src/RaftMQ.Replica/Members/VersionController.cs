@@ -63,8 +63,8 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     }
 
     /// <summary>
-    /// Remembers the versions of an unknown node that has tried to connect. They are used only to refuse a request to add the
-    /// node early. Without them, the handshake would refuse the node later.
+    /// Remembers the supported versions of an unknown node that has tried to connect. With these versions, a request to add an
+    /// incompatible node is refused at once. Otherwise the problem would show only later, in the handshake.
     /// </summary>
     public void OnStranger(StrangerInput stranger)
     {
@@ -139,7 +139,9 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
         return false;
     }
 
-    /// <summary>Reports the version after a start and when it rises, unless it is the oldest supported version.</summary>
+    /// <summary>
+    /// Reports the cluster version after a start and after each upgrade. The oldest supported version is not reported.
+    /// </summary>
     public void Report()
     {
         int version = Applied;

@@ -21,7 +21,7 @@ internal sealed class VoterPromotion(ReplicaContext context, PeerDirectory peers
             return;
         }
 
-        // This runs with each tick of a leader, so the usual case allocates nothing.
+        // The leader runs this code at every tick, so the usual case must not allocate.
         Membership membership = context.Core.Membership!;
         foreach (PeerProgress peer in context.Core.Peers)
         {

@@ -11,8 +11,8 @@ namespace RaftMQ.Replica.Peers;
 internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// How long a node waits for a leader after its start, before it reports that its own address differs from the log. The
-    /// leader connects as soon as it can, and may know of a move that is not in this node's log yet.
+    /// How long a starting node waits for a leader before the node reports that its own address differs from the log. The node
+    /// waits because a leader may have the new address in an entry that this node has not received yet.
     /// </summary>
     private const int LeaderTimeoutMs = 10_000;
 
@@ -23,7 +23,7 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
     private readonly NodeMap<Caller> _callers = new();
     private bool _isOwnAddressChecked;
 
-    /// <summary>A member that has introduced itself, and has had no link since.</summary>
+    /// <summary>A member that has sent a handshake, but to which no link has come up yet.</summary>
     private readonly record struct Caller(NodeId Node, string Address, long SinceMs, bool IsReported);
 
     /// <summary>Whether the configuration file must still be compared with the members.</summary>

@@ -5,16 +5,16 @@ namespace RaftMQ.Replica.Peers;
 
 /// <summary>
 /// Computes until when this node may serve its client connections. The node sends readings of its own clock to the leader, and
-/// the leader confirms them. The time limit counts from the confirmed reading, not from the arrival of the confirmation. So a
-/// delayed confirmation does not extend the limit, and the limit ends before any leader gives the messages of this node's
-/// consumers to other consumers (docs/decisions/0031).
+/// the leader confirms them. The time limit counts from the confirmed reading, not from the arrival of the confirmation, so a
+/// delayed confirmation does not extend the limit. The limit always ends before a leader redelivers the messages that this node's
+/// consumers hold (docs/decisions/0031).
 /// </summary>
 /// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>
-    /// The latest time on this node's clock that a leader has confirmed. The start of the process counts as confirmed, because
-    /// its run is opened only later.
+    /// The latest time on this node's clock that a leader has confirmed. The initial value is the start time of the process. This
+    /// value is safe, because no leader can count the run as silent before the run is opened.
     /// </summary>
     private long _confirmedMs = context.NowMs;
     private bool _wasCutOff;
@@ -29,7 +29,9 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
 
     public bool IsCutOff => context.NowMs >= ServesUntilMs;
 
-    /// <summary>Whether half of the time limit has passed without a confirmation. An election may need the other half.</summary>
+    /// <summary>
+    /// Whether half of the time limit has passed without a confirmation. The second half is reserved for a possible election.
+    /// </summary>
     public bool IsOverdue => context.NowMs >= ServesUntilMs - (LimitMs / 2);
 
     /// <summary>
@@ -43,8 +45,9 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
     private bool IsOnlyVoter => context.Core is { Membership.Voters.Count: 1, IsMembershipCommitted: true } && context.IsMember;
 
     /// <summary>
-    /// Whether the other nodes may think that this process has ended. A firewall or a proxy that closes connections looks like a
-    /// dead process from both sides. So if a majority looks dead from here, that majority may end the run of this node at once.
+    /// Whether the other nodes may think that this process has ended. If a firewall or a proxy closes the connections, each side
+    /// thinks that the other side is dead. So if a majority looks dead to this node, this node probably looks dead to that
+    /// majority, which may end this node's run at once.
     /// </summary>
     private bool MayLookDead => context.Core.Membership is { } members
         && !(context.Core.Leader is { } leader && peers.IsLinked(leader))
@@ -67,7 +70,7 @@ internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers
             : context.IsExcluded || MayLookDead ? Math.Min(_confirmedMs, context.NowMs - LimitMs)
             : Math.Max(_confirmedMs, ledMs ?? long.MinValue);
 
-        // A node that is not part of a cluster, or that stops, has reported the reason already.
+        // Do not report a cut-off if the node is outside a cluster or is stopping. That reason was reported already.
         bool takesPart = context is { Identity.Cluster.IsSet: true, IsExcluded: false, IsStopping: false };
         if (IsCutOff ? !_wasCutOff && takesPart : _isReported)
         {

@@ -14,8 +14,8 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     private const int Slowdown = 20;
 
     /// <summary>
-    /// The maximum configured tick length with which a node becomes idle. Longer ticks cost little anyway, and slowing them down
-    /// would delay deadlines too much.
+    /// The maximum configured tick length that allows a node to become idle. Longer ticks use little CPU anyway, and slowing them
+    /// down would delay deadlines too much.
     /// </summary>
     private const int LongestTickMs = 10;
 
@@ -81,9 +81,9 @@ internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff
     }
 
     /// <summary>
-    /// Whether all followers are idle and reply fast enough for slow ticks. The leader measures response times in ticks
-    /// (docs/decisions/0012). Slow ticks would hide a network that needs a longer election timeout. So every reply must come
-    /// before the next tick.
+    /// Whether all followers are idle and reply fast enough for slow ticks: every reply must come before the next tick. The
+    /// leader measures response times in ticks (docs/decisions/0012), so with slow ticks it would not notice that a slow network
+    /// needs a longer election timeout.
     /// </summary>
     private bool MayLeaderIdle() =>
         context.Core.ElectionTimeoutTicks == context.Options.Raft.ElectionTimeoutTicks

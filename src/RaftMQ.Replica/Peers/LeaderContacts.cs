@@ -3,15 +3,17 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// The leader's side of <see cref="CutOffDetector"/>. Records when this leader last heard each node, and which time it may
-/// confirm to the node. All times are taken at ticks, because the replica's clock is not updated between ticks, and is far behind
-/// after a pause of the process.
+/// The leader's side of <see cref="CutOffDetector"/>. Records when this leader last heard each node, and which time the leader
+/// may confirm to the node. All times are read at ticks. Between ticks the replica's clock is not updated, and can be far behind
+/// if the process was paused.
 /// </summary>
 internal sealed class LeaderContacts(ReplicaContext context)
 {
     private readonly Dictionary<NodeId, Contact> _contacts = [];
 
-    /// <summary>The current heartbeat round and the time at each recent tick. Every higher round began after that time.</summary>
+    /// <summary>
+    /// The heartbeat round and the time at each recent tick. A round with a higher number began after the recorded time.
+    /// </summary>
     private readonly Queue<(ulong Round, long Ms)> _ticks = new();
     private Term _term;
 
@@ -27,14 +29,16 @@ internal sealed class LeaderContacts(ReplicaContext context)
     /// <summary>When a node was last heard in this term, in monotonic milliseconds.</summary>
     public long? HeardMs(NodeId node) => _contacts.GetValueOrDefault(node)?.HeardMs;
 
-    /// <summary>Whether a witness, which must still be responding, reports that the process of a node has ended.</summary>
+    /// <summary>
+    /// Whether the witness reports that the process of the node has ended. False if the witness no longer responds.
+    /// </summary>
     public bool SawEnd(ServerId witness, NodeId node) =>
         _contacts.GetValueOrDefault(witness.Node)?.EndedNode == node.Value
         && context.Core.Peers.TryGetValue(witness.Node, out PeerProgress? peer) && context.Core.IsActive(peer);
 
     /// <summary>
-    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node. Normally this is the last stamp that the node sent. If
-    /// the stamp arrived after the last time at which this node is known to have led, the stamp is moved back to that time.
+    /// Returns the <see cref="StatusReport.Stamp"/> to confirm to a node. Normally this is the last stamp that the node sent. But
+    /// the leader must not confirm a time later than <see cref="LedMs"/>, so a newer stamp is moved back to that time.
     /// </summary>
     public ulong Confirm(NodeId node)
     {
@@ -78,8 +82,8 @@ internal sealed class LeaderContacts(ReplicaContext context)
     }
 
     /// <summary>
-    /// Updates the last time at which this node is known to have led. There is no such time before the first commit of this term:
-    /// until then a server with another log may still win an election, and that log may contain the end of a run.
+    /// Updates <see cref="LedMs"/>. The value stays null until this leader has committed an entry of its term. Before that
+    /// commit, a server with a different log may still win an election, and its log may contain an entry that ends a run.
     /// </summary>
     private void UpdateLed()
     {

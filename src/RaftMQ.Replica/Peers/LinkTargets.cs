@@ -55,8 +55,8 @@ internal sealed class LinkTargets
         bool hasJustLeft = hasLeft && !_basis.HasLeft;
         _basis = now;
 
-        // The log may be out of date, and its members may all have left. No target is dropped before a leader has confirmed the
-        // members.
+        // Keep all old targets until a leader has confirmed the members. This node's log may be so old that all members in the
+        // log have left the cluster.
         _knowsMembers |= now.Leader is not null && now.IsCommitted && _context.IsMember;
         Dictionary<NodeId, string> targets =
             hasLeft ? [] : _context.Identity.Cluster.IsSet ? Members(now.Leader) : ConfiguredPeers;

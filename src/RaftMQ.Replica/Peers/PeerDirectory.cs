@@ -127,8 +127,8 @@ internal sealed class PeerDirectory(ReplicaContext context)
     {
         foreach (PeerRecord peer in _peers)
         {
-            // A removed node does not keep visits for their links: members close these links once they have sent the removal
-            // notice.
+            // A link normally keeps an expired visit alive. On a removed node it does not, because the members close their links
+            // after they have sent the removal notice.
             bool isKept = peer.Link is not null && !context.IsRemoved;
             if (peer.Visit is { } visit && (IsKnownMember(peer.Node) || (visit.UntilMs <= context.NowMs && !isKept)))
             {

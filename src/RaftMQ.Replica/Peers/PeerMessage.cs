@@ -48,19 +48,21 @@ public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : Pee
     public LimitReached Limit { get; init; }
 
     /// <summary>
-    /// From a follower: whether its clients wait for messages. If so, the leader sends it each new commit index at once.
+    /// From a follower: whether its clients wait for messages. If true, the leader sends each new commit index to the follower at
+    /// once.
     /// </summary>
     public bool AwaitsMessages { get; init; }
 
     /// <summary>
-    /// From a leader: whether all nodes are idle, so that it ticks slowly. From a follower: whether the follower is idle.
+    /// From a leader: whether all nodes are idle, in which case the leader ticks slowly. From a follower: whether the follower is
+    /// idle.
     /// </summary>
     public bool IsIdle { get; init; }
 
     /// <summary>
-    /// From a follower: its monotonic clock in milliseconds, plus a random number that is fixed for its process. From a leader:
-    /// the confirmation of a time on the follower's clock. After this time the leader has heard the follower, and has still led
-    /// the cluster. 0 if the leader can confirm no time (docs/decisions/0031).
+    /// From a follower: its monotonic clock in milliseconds, plus a random number that is fixed for its process. From a leader: a
+    /// confirmed time on the follower's clock. The leader confirms that it heard the follower, and was still the leader, at this
+    /// time or later. 0 if the leader cannot confirm any time (docs/decisions/0031).
     /// </summary>
     public ulong Stamp { get; init; }
 

@@ -28,7 +28,7 @@ internal sealed class PeerMessageRouter(
         bool isHistoryNotice = message is RaftPeerMessage { Message: HistoryNotice } && !context.Identity.Cluster.IsSet;
         if (!sameCluster && !isHistoryNotice)
         {
-            // Messages to or from a node without a cluster are sent again when it has joined one.
+            // Drop the message. If the sender or the receiver has no cluster yet, the sender retries after that node has joined.
             return;
         }
 
@@ -74,7 +74,7 @@ internal sealed class PeerMessageRouter(
 
     private void OnBootstrapMessage(ClusterId cluster, BootstrapMessage message)
     {
-        // The version of a cluster that this node must not join does not matter.
+        // Check this before the version: an unsupported version is no problem if this node must not join the cluster anyway.
         if (!bootstrap.MayJoin(cluster, message.Entry))
         {
             return;

@@ -28,5 +28,5 @@ internal readonly record struct PeerLink(ServerId Server, long SinceTick, Cluste
 
 /// <summary>A node of the same cluster that wants a link and is not known as a member.</summary>
 /// <param name="Address">The visitor's address as host:port.</param>
-/// <param name="UntilMs">When the visitor is forgotten, unless there is a link by then.</param>
+/// <param name="UntilMs">When the visitor is forgotten if it has no link.</param>
 internal readonly record struct PeerVisit(string Address, long UntilMs);

@@ -4,12 +4,14 @@ using RaftMQ.Replica.Events;
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
-/// Reports followers that do not reply to their leader although there is a link. Connections stay open for a long time when a
-/// process or machine hangs, or when the network drops all packets.
+/// Reports followers that do not reply to their leader although there is a link. A link alone proves little: connections stay
+/// open for a long time when a process or machine hangs, or when the network drops all packets.
 /// </summary>
 internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers)
 {
-    /// <summary>Silence is reported after this many election timeouts. One or two timeouts are only a pause.</summary>
+    /// <summary>
+    /// The number of election timeouts after which a silent follower is reported. A shorter silence may be a harmless pause.
+    /// </summary>
     private const int SilentTimeouts = 5;
 
     private readonly NodeMap<Silence> _reported = new();
@@ -17,8 +19,10 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     /// <summary>A follower that was reported as silent.</summary>
     /// <param name="Server">The server. A new incarnation of the node is another server.</param>
     /// <param name="SinceMs">When its silence began.</param>
-    /// <param name="Ticks">How long the follower had been silent at the report. A lower value later means that it has
-    /// replied.</param>
+    /// <param name="Ticks">
+    /// The follower's <see cref="PeerProgress.SilentTicks"/> at the time of the report. If SilentTicks falls below this value,
+    /// the follower has replied.
+    /// </param>
     private readonly record struct Silence(ServerId Server, long SinceMs, int Ticks);
 
     /// <summary>How long a follower has been silent; null if it has replied within the last election timeout.</summary>
@@ -67,9 +71,9 @@ internal sealed class SilenceMonitor(ReplicaContext context, PeerDirectory peers
     }
 
     /// <summary>
-    /// How long a follower has been silent while there was a link. Time without a link does not count, because a node that was
-    /// down does not hang. The time is measured in ticks, because this node could not hear replies while its own process was
-    /// suspended.
+    /// How long a follower has been silent while there was a link. Time without a link does not count, so that a restarted node
+    /// is not reported as hanging. The time is measured in ticks, which stop while this process is suspended and cannot receive
+    /// replies.
     /// </summary>
     private long? SilentMsOnLinkOf(PeerProgress peer) =>
         peers.LinkWith(peer.Server.Node) is { } link && SilentMsOf(peer) is { } silentMs

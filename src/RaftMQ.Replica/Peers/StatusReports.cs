@@ -31,7 +31,7 @@ internal sealed class StatusReports(
     private const int FreshMs = 5_000;
 
     /// <summary>
-    /// Log time jumps forward if it is behind by more than this value. It corrects a smaller difference by running faster.
+    /// The maximum lag of log time behind the wall clock that is corrected gradually. With a larger lag, log time jumps forward.
     /// </summary>
     private const int JumpMs = 10_000;
 
@@ -50,9 +50,9 @@ internal sealed class StatusReports(
         uint EndedNode);
 
     /// <summary>
-    /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn it from the next
-    /// entries or heartbeat. No extra message is needed while there are uncommitted entries: either the next entries carry the
-    /// commit index, or the last entry is committed soon.
+    /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn the commit index from
+    /// the next entries or heartbeat. Nothing is sent while there are uncommitted entries, because the commit index will be sent
+    /// soon anyway: with the next entries, or when the last entry is committed.
     /// </summary>
     public void AnnounceCommit()
     {

@@ -66,7 +66,8 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
     /// <summary>
     /// Sends a message that does not depend on this turn's write. The message still waits until the first entry of the cluster is
-    /// durable. A peer that had heard from this server would not send the entry again after a crash.
+    /// durable. A peer takes any message as proof that this server has that entry, and would not resend the entry if a crash lost
+    /// it.
     /// </summary>
     public void Send(Message message)
     {

@@ -6,10 +6,10 @@ namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
 /// Transfers leadership if the disk of this leader stalls. A leader may commit entries that are not on its own disk (thesis
-/// §10.2.1). Without this check it could lead until its memory is full, and could never send old entries from its disk to a
-/// follower. The leader transfers only if another server has been ahead of the leader's disk for an election timeout. If all
-/// disks are equally slow, another leader would be no better. A full disk does not count as stalled: <see cref="DiskCapacity"/>
-/// handles it.
+/// §10.2.1). Without this check, such a leader would continue until its memory is full, and could not read old entries for a
+/// follower. The leader transfers only if another server has been ahead of the leader's disk for an election timeout, because a
+/// transfer does not help if all disks are equally slow. A full disk does not count as stalled: <see cref="DiskCapacity"/>
+/// handles that case.
 /// </summary>
 /// <param name="capacity">Whether the disk is full.</param>
 internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capacity)
@@ -49,7 +49,8 @@ internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capa
             isAhead |= peer.MatchIndex >= last && context.Core.CanLeadNow(peer);
         }
 
-        // A server that replies only to heartbeats has a stalled disk, too, and could not vote.
+        // Count only voters that acknowledge entries. A server that replies only to heartbeats also has a stalled disk, and could
+        // not store a vote.
         return isAhead && Quorum.IsMajority(context.Core.Membership!, voter => context.Core.Peers.Any(peer =>
             peer.Server == voter && context.Core.IsActive(peer) && peer.WaitingTicks < context.Core.ElectionTimeoutTicks));
     }

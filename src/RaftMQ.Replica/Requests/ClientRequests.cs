@@ -168,7 +168,7 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Called when a snapshot has replaced the log. It may contain the effects of requests, but not their results.
+    /// Called when a snapshot has replaced the log. The snapshot may contain the effects of requests, but not their results.
     /// </summary>
     public void OnSnapshotInstalled()
     {
@@ -204,7 +204,8 @@ internal sealed class ClientRequests(
                 _polls.KeepQueueInUse(operation);
                 break;
             case OperationStage.Polling:
-                // The empty result is linearizable at the index at which the queue was empty.
+                // End the receive request without messages. This result is linearizable at the index at which the queue was
+                // empty.
                 EndWith(operation, []);
                 break;
             case OperationStage.Reading:
@@ -214,7 +215,7 @@ internal sealed class ClientRequests(
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
-                // Later publishes of the chain wait, too. If this publish were refused, they would overtake it.
+                // Keep waiting. If this publish were refused, the later publishes of its chain would overtake it.
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:
@@ -227,8 +228,8 @@ internal sealed class ClientRequests(
                 deadlines.Set(operation, operation.DeadlineMs);
                 break;
             case OperationStage.Sent when operation.Request.Chain is not null && batches.MakesProgress:
-                // Keep waiting: a slow cluster should only slow the publisher down. An unknown outcome would close its
-                // connection.
+                // Keep waiting, because a slow cluster should only slow the publisher down. An unknown outcome would close the
+                // publisher's connection.
                 operation.BeginWait(context, deadlines);
                 break;
             default:
@@ -237,7 +238,10 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Ends a request that will not be applied, or not in time.</summary>
+    /// <summary>
+    /// Ends a request without a result. The outcome is <see cref="RequestOutcome.OutcomeUnknown"/> if the request may still be
+    /// executed, and <paramref name="ifNotDone"/> otherwise.
+    /// </summary>
     private void GiveUp(PendingRequest request, RequestOutcome ifNotDone)
     {
         if (request is PendingOperation operation)
@@ -289,7 +293,7 @@ internal sealed class ClientRequests(
 
         if (capacity.IsExhausted)
         {
-            // Results come from this node's own log, which accepts no entries now.
+            // Refuse the request. This node gets results only by applying its own log, and the full log accepts no entries.
             return (RequestOutcome.DiskFull, capacity.Limit);
         }
 
@@ -302,8 +306,8 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Whether a receive request needs no log entry, judged by this node's state. A request always needs an entry if its queue
-    /// expires when unused, because the queue must learn of each use. It also needs an entry if its queue may refuse it: an
+    /// Whether the queue looks empty in this node's state, so that a receive request needs no log entry. Always false for a queue
+    /// that expires when unused, because the log must record each use. Also false for a queue that may refuse the request: an
     /// exclusive queue, or a queue with a single active consumer.
     /// </summary>
     private bool LooksEmpty(QueueName name) => !context.Machine.CanReceiveFrom(name)
@@ -335,12 +339,13 @@ internal sealed class ClientRequests(
         }
         else if (operation.Received.Length == 0)
         {
-            // Other consumers were faster.
+            // The queue is empty, because other consumers received the messages first.
             PollOrEnd(operation);
         }
         else if (operation.BodyReservation?.Reserve(operation.Received.Sum(delivery => delivery.Message.Length)) is { } limit)
         {
-            // With a request key the messages stay held for a retry, so the request had an effect.
+            // There is no memory for the payloads. If the request has a key, its messages stay reserved for a retry. The request
+            // has then had an effect, so the outcome must not be "not executed".
             Refuse(operation, operation.Request.Key.IsEmpty ? RequestOutcome.Overloaded : RequestOutcome.OutcomeUnknown, limit);
         }
         else if (contents.TryLoad(operation) is { } messages)
@@ -399,7 +404,7 @@ internal sealed class ClientRequests(
 
     private void EndWith(PendingOperation receive, ReceivedMessage[] messages)
     {
-        // The client has the messages now.
+        // Clear the list, so that the messages are not returned to the queue. The client has them now.
         receive.Received = [];
         End(receive, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
         {
@@ -438,8 +443,8 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>
-    /// Returns messages to their queue if a receive request got them but its client will not. If the request has a key, the
-    /// messages stay held for a retry.
+    /// Returns the messages of a receive request to their queue if they will never reach the client. If the request has a key,
+    /// the messages stay reserved for a retry instead.
     /// </summary>
     private void ReturnUnseen(PendingOperation receive)
     {

@@ -13,8 +13,8 @@ namespace RaftMQ.Replica.Requests;
 internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchSender batches)
 {
     /// <summary>
-    /// How many times the use of a queue is reported within its expiry time. The value must be more than 4: log time may run
-    /// twice as fast as the clock, and two intervals may pass between two reports.
+    /// How many times the use of a queue is reported within its expiry time. The value must be more than 4 (2 × 2): log time may
+    /// run twice as fast as the clock, and the gap between two reports may be two intervals long.
     /// </summary>
     private const int ReportsBeforeExpiry = 5;
 
@@ -111,8 +111,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     }
 
     /// <summary>
-    /// Sets the next deadline of a waiting receive request. A queue that expires learns only from the log that it is in use. So a
-    /// request that waits for an expiring queue gets earlier deadlines, at which it reports the use.
+    /// Sets the next deadline of a waiting receive request. If the queue expires when unused, the request gets an earlier
+    /// deadline. At that deadline the request records in the log that the queue is still in use.
     /// </summary>
     private void SetDeadline(PendingOperation receive) =>
         deadlines.Set(

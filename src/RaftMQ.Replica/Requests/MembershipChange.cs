@@ -11,8 +11,9 @@ public abstract record MembershipChange : ClusterChange
 
     /// <summary>Returns the first configuration to propose for this change.</summary>
     /// <param name="now">The current configuration, committed and not joint.</param>
-    /// <returns>The configuration to propose. Null without a reason if nothing has to change; null with a reason if the change is
-    /// refused.</returns>
+    /// <returns>
+    /// The configuration to propose, or the reason why the change is refused. Both are null if nothing has to change.
+    /// </returns>
     internal abstract (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now);
 
     private protected static (Membership?, ChangeRefusal?) Refuse(ChangeRefusal reason) => (null, reason);

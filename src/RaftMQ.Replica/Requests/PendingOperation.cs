@@ -40,8 +40,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     public IBodyReservation? BodyReservation { get; init; }
 
     /// <summary>
-    /// The consumer that the request subscribes or cancels. A request of another kind may name a consumer, too, so that the
-    /// consumer is told when the run is lost.
+    /// The consumer that the request subscribes or cancels. Other requests may also set a consumer, which is then notified if the
+    /// run of this process is lost.
     /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 

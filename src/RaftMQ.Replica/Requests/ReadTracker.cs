@@ -28,8 +28,8 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
     private int _endedToServe;
 
     /// <summary>
-    /// The number of reads whose index is not applied yet. It includes reads that have ended: at most as many as there are live
-    /// reads, or <see cref="MaxEndedToServe"/> if that is more.
+    /// The number of reads whose index is not applied yet. The number includes reads that have already ended. The ended reads
+    /// never exceed the number of live reads or <see cref="MaxEndedToServe"/>, whichever is larger.
     /// </summary>
     public int ToServe => _toServe.Count;
 

@@ -14,20 +14,21 @@ namespace RaftMQ.Replica.Snapshots;
 /// </summary>
 /// <param name="capacity">The free space on the disk.</param>
 /// <param name="contents">
-/// The payloads that still have to be read. They can delay a snapshot: a new snapshot might not refer to them, and the disk
-/// deletes data that no snapshot refers to.
+/// Knows which payloads still have to be read from disk. A snapshot waits for these reads, because the disk deletes payloads that
+/// no snapshot refers to.
 /// </param>
 internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity capacity, ContentLoader contents)
 {
     /// <summary>
-    /// A small state is saved when the log since the last snapshot is this many times as large as the state. But the log must be
-    /// at least a quarter of <see cref="ReplicaOptions.SnapshotLogBytes"/>.
+    /// A snapshot of a small state is due when the new part of the log is this many times as large as the state. The new part
+    /// must also be at least a quarter of <see cref="ReplicaOptions.SnapshotLogBytes"/>.
     /// </summary>
     private const int SmallStateShare = 4;
 
     /// <summary>
-    /// The cost of a snapshot byte relative to a log byte. Each snapshot lists all waiting messages again. Writing one byte of a
-    /// snapshot takes about as much processor time as this many bytes of large messages. So a large backlog is saved less often.
+    /// The cost of a snapshot byte relative to a log byte. Writing one byte of a snapshot takes about as much processor time as
+    /// writing this many bytes of large messages to the log. Each snapshot lists all waiting messages, so this factor makes
+    /// snapshots of a large backlog less frequent.
     /// </summary>
     private const int BacklogShare = 64;
 
@@ -56,8 +57,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int ShortestFreeingPauseMs = 1_000;
 
     /// <summary>
-    /// The queues count as nearly empty below the usual size of the log between two snapshots divided by this number. That is 4
-    /// MiB by default, about as much as remains of the disk reserve.
+    /// The divisor for the threshold below which the queues count as nearly empty. The threshold is the usual log size between
+    /// two snapshots divided by this number: 4 MiB by default, about the size of the remaining disk reserve.
     /// </summary>
     private const int NearlyEmptyShare = 16;
 
@@ -112,14 +113,14 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private long FreeingPauseMs => Math.Max(ShortestFreeingPauseMs, _lastSnapshotBytes / FreeingBytesPerMs);
 
     /// <summary>
-    /// The number of applied log bytes after which a snapshot is due. A restart must apply these bytes again, and only a snapshot
-    /// saves that time. A small state is cheap to save, so it is saved sooner (docs/decisions/0008).
+    /// The number of applied log bytes after which a snapshot is due. The number limits how much log a restart must apply again.
+    /// It is lower for a small state, which is cheap to save (docs/decisions/0008).
     /// </summary>
     private long DueBytes
     {
         get
         {
-            // The last snapshot may contain many messages that are consumed by now.
+            // The last snapshot may overstate the size of the state, because many of its messages may have been consumed.
             long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes));
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
@@ -129,8 +130,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     }
 
     /// <summary>
-    /// The number of consumed bytes that makes a snapshot due. It grows with the size of the waiting messages. So disk usage
-    /// follows the backlog, and a returning follower is sent few consumed messages.
+    /// The size in bytes of consumed messages on disk at which a snapshot is due. The value grows with the size of the waiting
+    /// messages. So disk usage stays proportional to the backlog, and a follower that catches up gets few consumed messages.
     /// </summary>
     private long MaxHeldBackBytes => Math.Max(DueBytes, LiveBytes);
 
@@ -159,9 +160,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>Takes a snapshot if one is due.</summary>
     /// <param name="isWanted">Whether a backup waits for a new snapshot.</param>
     /// <param name="isTruncating">
-    /// Whether a truncation at or before an applied entry is not durable yet. The disk may have the right entry now, lose it with
-    /// the next write, and get it back with a later write (Figure 8). After a crash in between, a snapshot with that entry would
-    /// not match the log.
+    /// Whether a log truncation at or before an applied entry is not durable yet. If true, no snapshot is taken. The pending
+    /// writes may remove the applied entry from the disk and write it again later (Figure 8). After a crash between these writes,
+    /// a snapshot with that entry would not match the log.
     /// </param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
@@ -181,14 +182,14 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         }
         else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
-            // Many messages were consumed at once, and there may be no further entries that make the next snapshot due. The
-            // threshold is doubled, because the single amount is normal between two snapshots.
+            // Free the space now: many messages were consumed at once, and there may be no further entries that make a snapshot
+            // due. The threshold is doubled, because up to MaxHeldBackBytes is normal between two snapshots.
             DropOlderSnapshot();
         }
         else if (MayFreeFollower || (isTruncating && capacity.IsFull))
         {
-            // A follower gets a snapshot only when the entries that it lacks are deleted. And a truncation may be waiting for
-            // disk space.
+            // Delete the old part of the log. A follower with a full disk gets a snapshot only if the entries that it lacks are
+            // deleted. The deletion also frees disk space for a pending truncation.
             DropOlderSnapshot();
         }
     }
@@ -201,7 +202,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         state.Dispose();
         if (saved.Bytes == 0)
         {
-            // The disk had no space for the new snapshot, which matters more than keeping the older one.
+            // The disk had no space for the new snapshot. Retry after a pause, and if necessary drop the older snapshot to make
+            // room.
             _noSnapshotBeforeMs = context.NowMs + FreeingPauseMs;
             if (MustFreeSpace)
             {
