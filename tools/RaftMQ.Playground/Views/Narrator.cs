@@ -49,7 +49,8 @@ internal sealed class Narrator(SimulatedCluster cluster, Journal journal, EntryT
             Role.Follower when seen.Role == Role.Leader => "steps down",
             Role.Follower when core.Election.SuspectsLeader && !seen.SuspectsLeader => "loses its connection to the leader",
 
-            // Do not report the vote that a node records, together with the first log entry, for the creator of the cluster.
+            // A new node records a vote for the creator of the cluster together with its first log entry. Do not report this
+            // vote.
             Role.Follower when seen.Last == LogPosition.Zero => null,
             Role.Follower when core.VotedFor is { } candidate && (term != seen.Term || !seen.HasVoted) =>
                 $"votes for node {candidate.Node} in term {term}",

@@ -14,7 +14,7 @@ internal sealed class MessageInterval(string value)
 
     public long PopBegins { get; set; } = long.MaxValue;
 
-    /// <summary><see cref="long.MaxValue"/> if no client is known to have received the message.</summary>
+    /// <summary>The end of the pop; <see cref="long.MaxValue"/> if no client is known to have received the message.</summary>
     public long PopEnds { get; set; } = long.MaxValue;
 
     public bool IsPopped => PopEnds < long.MaxValue;

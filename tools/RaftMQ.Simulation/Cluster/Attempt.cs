@@ -12,7 +12,9 @@ internal sealed class Attempt(Operation operation, SimulatedClient client, int n
 
     public int Node { get; } = node;
 
-    /// <summary><see cref="ClientRequest.LeaseEndsMs"/>, if the lease had not ended when the request was sent.</summary>
+    /// <summary>
+    /// A copy of <see cref="ClientRequest.LeaseEndsMs"/>. Set only if the lease was still valid when the request was sent.
+    /// </summary>
     public long? LeaseEndsMs { get; init; }
 
     /// <summary>The last committed index when the request was sent.</summary>

@@ -10,7 +10,7 @@ internal sealed record ClientRequest(QueueRequest? Request)
     /// <summary>Reads the names of all queues.</summary>
     public static ClientRequest Names { get; } = new((QueueRequest?)null);
 
-    /// <summary>For a settle request: the log time by which the lease of its messages has ended, in milliseconds.</summary>
+    /// <summary>For a settle request: the latest log time at which the lease of its messages ends, in milliseconds.</summary>
     public long? LeaseEndsMs { get; init; }
 
     /// <summary>The consumer that the request subscribes or cancels.</summary>

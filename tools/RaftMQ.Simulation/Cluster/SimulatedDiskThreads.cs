@@ -11,7 +11,7 @@ namespace RaftMQ.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedDiskThreads : IDisposable
 {
-    /// <summary>The idle time after which the production code has certainly marked the end of its log as synced.</summary>
+    /// <summary>The idle time, in microseconds, after which the log is certain to have marked its last write as synced.</summary>
     private const long RestUs = 3 * SimulatedDiskThread.TickUs;
 
     private readonly SimulatedProcess _process;

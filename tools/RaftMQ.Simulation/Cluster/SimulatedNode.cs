@@ -67,7 +67,7 @@ internal sealed partial class SimulatedNode
     /// <summary>The identity of the running process, or else of the last process.</summary>
     public ServerIdentity Identity => Replica?.Identity ?? Folder.LastIdentity;
 
-    /// <summary>Whether the node lost its disk and has not become a voter again since.</summary>
+    /// <summary>Whether the node has lost its disk and is not yet a voter again.</summary>
     public bool LostItsDisk { get; private set; }
 
     /// <summary>The mean time of a sync, in microseconds.</summary>

@@ -82,7 +82,7 @@ internal static class ConsumerFaults
         return false;
     }
 
-    /// <summary>Makes all clocks jump while an isolated message waits for an idle consumer.</summary>
+    /// <summary>Makes all clocks jump while a message is isolated, that is, may be delivered only to an idle consumer.</summary>
     private static bool TryEndIsolation(SimulatedCluster cluster, QueueEngine queues)
     {
         bool waits = queues.State.Queues.InOrder.Any(queue => queue is { Messages.Isolated: > 0, Consumers.Subscribed: > 0 });

@@ -2,7 +2,9 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Chooses the next consumer, and deletes an auto-delete queue after its last consumer.</summary>
+/// <summary>
+/// The part of the queue that chooses the next consumer, and deletes an auto-delete queue when its last consumer ends.
+/// </summary>
 internal sealed partial class ModelQueue
 {
     private bool _isAbandoned;

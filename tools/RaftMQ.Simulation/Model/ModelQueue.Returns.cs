@@ -4,7 +4,7 @@ using RaftMQ.Queues.Rules;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>The ways to end the hold of a message: a receipt, a deadline, a purge or a redrive.</summary>
+/// <summary>The part of the queue that ends the hold of a message, by a receipt, a deadline, a purge or a redrive.</summary>
 internal sealed partial class ModelQueue
 {
     /// <summary>The death reasons of the waiting dead letters, by position.</summary>

@@ -40,10 +40,10 @@ public enum Situation
     /// <summary>A read was sent to one leader and confirmed by another leader.</summary>
     ReadOutlivedLeader,
 
-    /// <summary>A repeated key returned the first result after the leader had changed.</summary>
+    /// <summary>After a leader change, a retry with the same idempotency key got the original result.</summary>
     DedupHitAfterFailover,
 
-    /// <summary>A repeated key returned the first result after its node had restarted.</summary>
+    /// <summary>After a node restart, a retry with the same idempotency key got the original result.</summary>
     DedupHitAfterRestart,
 
     /// <summary>A key was reused after its window had ended, and counted as new.</summary>
@@ -229,10 +229,14 @@ public enum Situation
     /// <summary>A queue with a single active consumer switched to another consumer.</summary>
     ActiveConsumerChanged,
 
-    /// <summary>An isolated message found no idle consumer in time, and became an ordinary ready message.</summary>
+    /// <summary>
+    /// An isolated message, which only an idle consumer may receive, waited too long and became an ordinary ready message.
+    /// </summary>
     IsolationEnded,
 
-    /// <summary>A repeated key returned the first result, which its node knew from a snapshot.</summary>
+    /// <summary>
+    /// A retry with the same idempotency key got the original result, which the node had restored from a snapshot.
+    /// </summary>
     DedupHitAfterRestore,
 
     /// <summary>

@@ -64,7 +64,7 @@ internal sealed class FileServer : IDisposable
         }
         catch (Exception e) when (e is HttpListenerException or IOException or ObjectDisposedException)
         {
-            // The browser has left the page.
+            // The browser has closed the connection, for example because the visitor left the page.
             response.Abort();
         }
     }

@@ -6,8 +6,9 @@ using RaftMQ.Simulator.Reports;
 namespace RaftMQ.Simulator.Runs;
 
 /// <summary>
-/// Repeats the first seeds in a second process. Both processes must have exactly the same results. This finds nondeterminism that
-/// a repetition in one process does not show, for example random hash codes or state left by earlier simulations.
+/// Repeats the first seeds in a second process. Both processes must have exactly the same results. The comparison finds
+/// nondeterminism that a repetition in one process does not show, for example random hash codes or state left by earlier
+/// simulations.
 /// </summary>
 internal static class RepeatedSimulations
 {

@@ -111,7 +111,9 @@ internal sealed record Figures(
     /// </summary>
     public long CheckedByWgl { get; init; }
 
-    /// <summary>The number of topics that were too large for the linearizability search.</summary>
+    /// <summary>
+    /// The number of topics that the linearizability search skipped, because the engine confused two requests with the same key.
+    /// </summary>
     public long SkippedByWgl { get; init; }
 
     public double OperationsPerThousand => Events == 0 ? 0 : 1_000.0 * Operations / Events;

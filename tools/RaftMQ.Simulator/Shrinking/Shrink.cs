@@ -18,8 +18,8 @@ internal sealed class Shrink(
     /// <summary>Returns the smallest failing simulation that was found, and its result.</summary>
     public (SimulationOptions Options, SimulationResult Result) From(SimulationOptions options, SimulationResult result)
     {
-        // Fix the horizon, which is the number of events over which faults are planned. With the same horizon, a shorter
-        // simulation is a prefix of the longer simulation.
+        // Keep the horizon constant. The horizon is the number of events over which faults are planned. With the same horizon, a
+        // shorter simulation is a prefix of the longer simulation.
         (SimulationOptions Options, SimulationResult Result) smallest =
             (options with { Horizon = options.Horizon ?? options.Events }, result);
         smallest = WithFewerEvents(smallest);
