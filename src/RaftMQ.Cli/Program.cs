@@ -9,5 +9,5 @@ AppDomain.CurrentDomain.UnhandledException += (_, damage) => Environment.Exit(Co
 
 int exitCode = await CommandLine.RunAsync(args);
 
-// Not `return`: a thread that hangs on a failed disk must not keep the process alive.
+// Exit instead of returning, so that a thread that hangs on a failed disk cannot keep the process alive.
 Environment.Exit(exitCode);

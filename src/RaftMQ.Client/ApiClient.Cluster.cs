@@ -18,7 +18,8 @@ public sealed partial class ApiClient
     public Func<string, ClusterReport, string> ExplainNoLeader { get; init; } = (problem, _) => problem;
 
     /// <summary>
-    /// After a cancelled request: a text that names the node that the search for the leader was waiting for. Otherwise null.
+    /// After a cancelled request, a text that names the node whose response the search for the leader was waiting for. Null in
+    /// all other cases.
     /// </summary>
     public string? AwaitedNode => Search.Awaited;
 
@@ -31,7 +32,9 @@ public sealed partial class ApiClient
     public async Task<ClusterReport> GetClusterAsync(CancellationToken cancellation) =>
         (await FindLeaderAsync(cancellation)).Report;
 
-    /// <summary>Returns the members within a deadline. Commands call this method before they request a change.</summary>
+    /// <summary>
+    /// Reads the members of the cluster, and gives up at the deadline. Commands call this method before they request a change.
+    /// </summary>
     public async Task<ClusterReport> GetClusterAsync(Deadline deadline, CancellationToken cancellation)
     {
         using CancellationTokenSource limit = deadline.Link(cancellation);
@@ -155,8 +158,8 @@ public sealed partial class ApiClient
     private sealed class UnreachedLeader
     {
         /// <summary>
-        /// The minimum time to wait for an election. Followers stop reporting a failed leader within this time: a normal election
-        /// takes a tenth of it.
+        /// The minimum time to wait for an election. A normal election takes a tenth of this time, so after the wait the
+        /// followers no longer report a failed leader.
         /// </summary>
         private static readonly TimeSpan MinWait = TimeSpan.FromSeconds(2);
 

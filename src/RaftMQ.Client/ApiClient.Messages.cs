@@ -15,7 +15,8 @@ public sealed partial class ApiClient
 
     /// <summary>
     /// Publishes messages with the same properties; each message has its own result. The request is not retried after an unknown
-    /// outcome: every message would need an idempotency key, and a long file would use up the keys of the cluster.
+    /// outcome: every message would need an idempotency key, and a long file would use up the cluster's limit of idempotency
+    /// keys.
     /// </summary>
     public Task<ApiReply<PublishResponse>> PublishAllAsync(
         Destination destination, JsonObject properties, IReadOnlyList<ReadOnlyMemory<byte>> bodies,

@@ -51,7 +51,8 @@ public sealed partial class ApiClient
         string part = channel is null ? "" : $"/channels/{channel}";
         string query = reason is null ? "" : $"?reason={Uri.EscapeDataString(reason)}";
 
-        // Closing by session is not retried: after a restart of the node, the same session may identify another connection.
+        // A request that names the connection by its session is not retried: after a restart of the node, the same session may
+        // identify another connection.
         bool isSession = id.Count('-') == 1;
         return SendAsync<EmptyResponse>(
             new(HttpMethod.Delete, $"connections/{Segment(id)}{part}{query}") { IsIdempotent = !isSession }, cancellation);

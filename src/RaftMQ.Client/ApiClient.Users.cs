@@ -51,7 +51,9 @@ public sealed partial class ApiClient
     public Task<ApiReply<TokenListResponse>> ListTokensAsync(CancellationToken cancellation) =>
         SendAsync<TokenListResponse>(new(HttpMethod.Get, "tokens"), cancellation);
 
-    /// <summary>Creates a token. The request is not retried after an unknown outcome, which could create two tokens.</summary>
+    /// <summary>
+    /// Creates a token. The request is not retried after an unknown outcome, because a retry could create a second token.
+    /// </summary>
     /// <exception cref="CommandFailedException">Other machines could read the token.</exception>
     public Task<ApiReply<TokenResponse>> CreateTokenAsync(CreateTokenRequest token, CancellationToken cancellation)
     {
@@ -96,8 +98,8 @@ public sealed partial class ApiClient
         : new(HttpMethod.Patch, $"{owner}/limits", ApiJson.Utf8(changes));
 
     /// <summary>
-    /// Builds a DELETE request without an idempotency key. The request has an empty body, because HttpClient silently retries a
-    /// request without a body if the connection ends.
+    /// Builds a DELETE request without an idempotency key. The request gets an empty body to prevent a hidden retry: if the
+    /// connection ends, HttpClient retries a request that has no body at all.
     /// </summary>
     private static ApiRequest DeletionWithoutKey(string path) =>
         new(HttpMethod.Delete, path, ReadOnlyMemory<byte>.Empty) { Key = null };

@@ -102,7 +102,10 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     /// <summary>Returns the scheme, host and port of a node, for example <c>http://10.0.0.1:8080</c>.</summary>
     internal static string AuthorityOf(Uri node) => node.GetLeftPart(UriPartial.Authority);
 
-    /// <summary>The only retry loop. A success and a refusal are never retried.</summary>
+    /// <summary>
+    /// Sends a request and retries it; all retries of this client go through this method. A success and a refusal are never
+    /// retried.
+    /// </summary>
     /// <param name="seconds">The time limit, only for the message to the user. The caller enforces the limit.</param>
     private async Task<ApiReply> RetryAsync(
         Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation)
@@ -137,7 +140,8 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             return reply;
         }
 
-        // The node has responded before, so its address and scheme are right. Replace the text that suggests checking them.
+        // The node has responded before, so its address and scheme are right. Replace the error text, which would tell the user
+        // to check the address and the scheme.
         if (reply is { Kind: ReplyKind.Unknown, HasTimedOut: false } && _responded.Contains(node))
         {
             reply = NoResponse(node, wasSent: true, "the connection ended early");

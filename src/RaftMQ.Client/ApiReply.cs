@@ -62,8 +62,8 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
             ExitCode, IsUncertain && adviceIfUncertain is not null ? $"{Problem}; {adviceIfUncertain}" : Problem);
 
     /// <summary>
-    /// Returns the outcome and the problem. The compiler's version would read <see cref="ApiReply{T}.Value"/>, which throws after
-    /// a failure.
+    /// Returns the outcome and the problem. The ToString that the compiler generates would read <see cref="ApiReply{T}.Value"/>,
+    /// which throws after a failure.
     /// </summary>
     public sealed override string ToString() => $"{Kind} {Problem}";
 

@@ -9,7 +9,7 @@ internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory
 {
     /// <summary>
     /// The <c>Idempotency-Key</c>, with which the cluster executes a retried request only once. A deletion has a key by default,
-    /// because a second deletion would find nothing.
+    /// because a retried deletion without a key would fail with "not found".
     /// </summary>
     public string? Key { get; init; } = Method == HttpMethod.Delete ? NewKey() : null;
 

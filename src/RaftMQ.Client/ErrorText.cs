@@ -9,8 +9,8 @@ public static partial class ErrorText
     private const int MaxCharacters = 1_000;
 
     /// <summary>
-    /// Replacements for the advice in an error. The advice names HTTP requests, and a terminal shows the matching commands
-    /// instead.
+    /// Replacements for the advice in an error. The node's advice names HTTP requests. On a terminal, each request is replaced
+    /// with the matching command.
     /// </summary>
     private static readonly (string Request, string Command)[] Commands =
     [

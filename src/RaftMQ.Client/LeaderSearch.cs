@@ -40,22 +40,22 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     private readonly HashSet<Uri> _otherClusters = [];
 
     /// <summary>
-    /// The nodes that refused the login after another node had accepted it. They are not tried again, because a node counts
-    /// failed logins.
+    /// The nodes that refused the login after another node had accepted the same login. These nodes are not tried again, because
+    /// a node counts failed logins.
     /// </summary>
     private readonly Dictionary<Uri, CommandFailedException> _refusals = [];
 
-    /// <summary>The members in the last report. They are tried if the given node is down.</summary>
+    /// <summary>The members in the last report. These members are tried if the given node is down.</summary>
     private Uri[] _known = [.. nodes.Select(RootOf)];
 
-    /// <summary>The last address of a leader. It is tried first, because the given node may be down.</summary>
+    /// <summary>The last address of a leader. This address is tried first, because the given node may be down.</summary>
     private Uri? _lastLeader;
 
     private string? _clusterId;
     private bool _isLoggedIn;
 
     /// <summary>
-    /// A text that names the node that did not respond. It is set only if the search was cancelled after another member had
+    /// A text that names the node that did not respond. The text is set only if the search was cancelled after another member had
     /// responded.
     /// </summary>
     public string? Awaited { get; private set; }

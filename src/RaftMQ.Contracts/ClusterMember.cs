@@ -33,12 +33,14 @@ public record ClusterMember
     public uint? Replaces { get; init; }
 
     /// <summary>
-    /// The index of the last entry that the member has stored. Only the leader knows it, after the member has replied; otherwise
-    /// null.
+    /// The index of the last entry that the member has stored. Null unless the reporting node is the leader and the member has
+    /// replied.
     /// </summary>
     public ulong? MatchIndex { get; init; }
 
-    /// <summary>The newest cluster version that the member supports; null without a link to the reporting node.</summary>
+    /// <summary>
+    /// The newest cluster version that the member supports; null if the member is not connected to the reporting node.
+    /// </summary>
     public int? NewestClusterVersion { get; init; }
 
     /// <summary>How many snapshot bytes the member has stored. Null unless the reporting leader is sending a snapshot.</summary>
@@ -55,7 +57,10 @@ public record ClusterMember
     /// </summary>
     public bool? AcceptsPublishes { get; init; }
 
-    /// <summary>Whether the member takes no part because its data folder is an older copy. Only the leader knows.</summary>
+    /// <summary>
+    /// Whether the member takes no part in the cluster because its data folder is an older copy. Only the leader reports this
+    /// field.
+    /// </summary>
     public bool? OlderCopy { get; init; }
 }
 

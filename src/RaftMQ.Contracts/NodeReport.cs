@@ -34,7 +34,7 @@ public sealed record NodeReport
     /// <summary>Why the node cannot take part in its cluster, and what the operator must do; otherwise null.</summary>
     public required string? Problem { get; init; }
 
-    /// <summary>Whether the node has all data of the other nodes. Only then may you stop another node.</summary>
+    /// <summary>Whether the node has all data of the other nodes. Stop another node only when this field is true.</summary>
     public required bool CaughtUp { get; init; }
 
     /// <summary>The node's role: leader, follower or candidate.</summary>

@@ -32,7 +32,7 @@ internal static class BackupCommand
 
     /// <summary>
     /// Returns the source of the passphrase, or null for a backup without encryption. A passphrase without <c>--encrypt</c> is an
-    /// error, because the user expects an encrypted file.
+    /// error, because a user who gives a passphrase expects an encrypted file.
     /// </summary>
     private static PassphraseSource? PassphraseFor(bool isEncrypted, PassphraseSource source) =>
         isEncrypted ? source

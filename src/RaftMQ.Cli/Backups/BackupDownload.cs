@@ -35,7 +35,8 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public async Task<long> ToAsync(Stream file, CancellationToken cancellation)
     {
-        // This request detects a node that hangs. The backup itself may take longer.
+        // Send a quick request with a short timeout first, to detect a node that hangs. The backup itself may take longer to
+        // begin.
         (await WithTimeoutAsync(FirstResponseTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
         using HttpResponseMessage response = await WithTimeoutAsync(
             ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);

@@ -29,7 +29,8 @@ internal static class BackupEncryption
             encrypted, PgpLiteralData.Binary, name: "", DateTime.UnixEpoch, new byte[PacketBytes]);
         await writeAsync(content);
 
-        // Not `using`: closing writes the integrity code, which a failed backup must not get.
+        // Dispose explicitly instead of with `using`. Disposing writes the integrity code, and a failed backup must not get that
+        // code.
         content.Dispose();
         encrypted.Dispose();
         return file.Position;

@@ -1,8 +1,9 @@
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>
-/// The first bytes of an encrypted backup. OpenPGP also permits data without an integrity code, any number of keys, and key
-/// derivations that need gigabytes. This class refuses those variants before the library reads the file.
+/// The first bytes of an encrypted backup. Besides the format that RaftMQ writes, OpenPGP permits data without an integrity code,
+/// any number of keys, and key derivations that need gigabytes. This class refuses those variants before the library reads the
+/// file.
 /// </summary>
 internal static class EncryptedHead
 {
@@ -26,7 +27,7 @@ internal static class EncryptedHead
     /// <summary>Whether a file starts like an OpenPGP message that is encrypted with a passphrase.</summary>
     public static bool IsEncrypted(ReadOnlySpan<byte> head) => head is [OldKeyPacket or NewKeyPacket, ..];
 
-    /// <summary>Requires one passphrase, AES-256, an iterated hash and an integrity code.</summary>
+    /// <summary>Requires that the file uses one passphrase, AES-256, an iterated hash and an integrity code.</summary>
     /// <param name="head">The first <see cref="Bytes"/> bytes of the file.</param>
     /// <exception cref="FormatException">The file is of another kind.</exception>
     public static void Require(ReadOnlySpan<byte> head)

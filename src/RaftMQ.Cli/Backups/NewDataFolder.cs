@@ -47,7 +47,7 @@ internal sealed class NewDataFolder : IDisposable
 
         try
         {
-            // Checked again under the lock: another process may have used the folder meanwhile.
+            // Check again under the lock: another process may have used the folder after the first check.
             RequireEmpty(path);
         }
         catch

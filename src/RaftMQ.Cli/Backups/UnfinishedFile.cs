@@ -24,7 +24,8 @@ internal sealed class UnfinishedFile : IDisposable
     {
         (_path, _part) = (path, PartOf(path));
 
-        // The stream has no buffer. After a write to a full disk, closing the stream would try to write the buffer again.
+        // Open the stream without a buffer. With a buffer, closing the stream after a write to a full disk would repeat the
+        // failed write.
         _file = new FileStream(_part, FileMode.CreateNew, FileAccess.Write, FileShare.Delete, bufferSize: 0);
         _signals = [EndBy(PosixSignal.SIGINT, 2), EndBy(PosixSignal.SIGTERM, 15)];
     }

@@ -59,7 +59,7 @@ internal sealed class BoundedLog(string path) : IDisposable
     {
         try
         {
-            // Without a buffer, so that a failed write is not repeated later.
+            // Open the stream without a buffer, so that a failed write is not repeated later.
             return new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

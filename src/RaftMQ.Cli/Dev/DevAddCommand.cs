@@ -8,7 +8,7 @@ namespace RaftMQ.Cli.Dev;
 /// <summary>
 /// <c>raftmq dev add</c>: adds a node to a running <c>dev</c> cluster. First the cluster adds the node as a learner, so that a
 /// refusal changes nothing. Then the node is added to the plan, and the supervisor starts its process. If the command is
-/// interrupted, the next call continues.
+/// interrupted, running the command again continues the work.
 /// </summary>
 internal static class DevAddCommand
 {
@@ -53,7 +53,7 @@ internal static class DevAddCommand
 
     private static DevNode Choose(DevFolder folder, DevPlan plan, ClusterReport report)
     {
-        // Never use a folder that exists already.
+        // Skip any id whose folder exists already, so that the new node never uses old data.
         int? id = plan.FreeId(
             taken => report.Members.Any(member => member.Node == taken) || Directory.Exists(folder.FolderOf(taken)));
         return id is { } free

@@ -240,7 +240,7 @@ internal sealed class DevFolder : IDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // A lock file that stays does no harm.
+            // Ignore the error: a leftover lock file does no harm.
         }
     }
 

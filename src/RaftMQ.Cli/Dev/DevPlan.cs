@@ -7,7 +7,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>
-/// The nodes of a <c>dev</c> cluster and their ports. The ports of a node never change, because the cluster knows them.
+/// The nodes of a <c>dev</c> cluster and their ports. The ports of a node never change, because the cluster stores them as the
+/// addresses of the member.
 /// </summary>
 /// <param name="FirstClientPort">The client port of node 1. Node n uses this port plus n - 1.</param>
 /// <param name="Nodes">The nodes, in ascending order.</param>

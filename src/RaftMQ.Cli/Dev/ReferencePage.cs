@@ -25,7 +25,7 @@ internal static class ReferencePage
             options.DefaultFonts = false;
             options.Telemetry = false;
 
-            // These features use services on the internet.
+            // Turn off the features that use services on the internet.
             options.ShowDeveloperTools = DeveloperToolsVisibility.Never;
             options.DisableAgent();
             options.DisableMcp();

@@ -16,7 +16,7 @@ internal sealed class SupervisedNode
     private ChildProcess? _running;
 
     /// <summary>Starts a node.</summary>
-    /// <param name="showsWarnings">Whether warnings are shown now, and not only errors.</param>
+    /// <param name="showsWarnings">Returns whether the node's warnings are currently shown. Errors are always shown.</param>
     public SupervisedNode(int id, DevFolder folder, DevScreen screen, Func<bool> showsWarnings)
     {
         Id = id;

@@ -2,7 +2,10 @@ using System.Buffers;
 
 namespace RaftMQ.Cli.Dev;
 
-/// <summary>The command that starts this program. The supervisor starts nodes with it, and hints to the user show it.</summary>
+/// <summary>
+/// The command that starts this program. The supervisor starts nodes with it, and messages to the user show it in suggested
+/// commands.
+/// </summary>
 internal static class ThisProgram
 {
     private const string Name = "raftmq";

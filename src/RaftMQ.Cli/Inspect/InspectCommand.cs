@@ -87,7 +87,7 @@ internal static class InspectCommand
         using Stream output = Console.OpenStandardOutput();
         using var text = new StreamWriter(output, bufferSize: OutputBufferBytes);
 
-        // No progress line if the entries are listed on the terminal, because that listing shows the progress already.
+        // Show no progress line if the entries are listed on the terminal, because that listing shows the progress already.
         bool showsProgress = !Console.IsErrorRedirected && (range is null || Console.IsOutputRedirected);
         JsonDocumentWriter? document = json ? new JsonDocumentWriter(output, range) : null;
         IJournalVisitor? visitor = document ?? (range is { } wanted ? new TextListing(text, wanted) : (IJournalVisitor?)null);
@@ -95,7 +95,7 @@ internal static class InspectCommand
         document?.End(InspectionReport.Of(fullPath, folder));
         if (json || range is not null)
         {
-            // Ends the document, or separates the listing from the report.
+            // The line break ends the JSON document, or separates the text listing from the report.
             text.WriteLine();
         }
 

@@ -16,7 +16,7 @@ internal sealed class LinePublisher(ApiClient api, Destination destination, Json
 
     /// <summary>Publishes all lines.</summary>
     /// <param name="onProgress">Called after each request.</param>
-    /// <param name="stop">Stops after the request that is in flight.</param>
+    /// <param name="stop">Stops the publisher after the request that is in flight.</param>
     /// <exception cref="CommandFailedException">A line was not stored, or its outcome is unknown.</exception>
     /// <exception cref="OperationCanceledException">The token has stopped the publisher.</exception>
     public async Task PublishAsync(LineReader lines, Action onProgress, CancellationToken stop)

@@ -3,7 +3,8 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>
-/// Reads lines in groups, as they arrive. So a slow writer does not wait for a full group, and a long file needs little memory.
+/// Reads lines in groups, as they arrive. Lines from a slow input are returned without waiting for a full group, and a long file
+/// needs little memory.
 /// </summary>
 /// <param name="input">The lines, each ended by a line feed.</param>
 internal sealed class LineReader(Stream input)

@@ -14,8 +14,8 @@ internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput
     private const int MaxAtATime = 100;
 
     /// <summary>
-    /// The duration of one long poll. It is short because the receiver never cancels a request in order to stop: that could lose
-    /// a response with messages.
+    /// The duration of one long poll. The poll is short because a stopping receiver waits for the poll to end. Cancelling the
+    /// request could lose a response with messages.
     /// </summary>
     private const int WaitMs = 1_000;
 

@@ -14,7 +14,8 @@ namespace RaftMQ.Cli.Secure;
 internal static class InitCommand
 {
     /// <summary>
-    /// The length of the generated password, which gives about 139 bits. Its alphabet omits characters that look alike.
+    /// The length of the generated password: 24 characters give about 139 bits of entropy. Its alphabet omits characters that
+    /// look alike.
     /// </summary>
     private const int PasswordLength = 24;
     private const string PasswordCharacters = "abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";

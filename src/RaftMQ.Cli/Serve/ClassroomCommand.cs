@@ -106,8 +106,8 @@ internal static class ClassroomCommand
                     Forward = false,
                     Bootstrap = BootstrapPolicy.Majority,
 
-                    // The cluster never goes idle, because the tests of the course expect a new leader before they send any
-                    // request.
+                    // Never let the cluster go idle: the tests of the course expect a new leader to be elected even if they send
+                    // no request.
                     IdleAfterMilliseconds = null,
                 },
             },
@@ -121,7 +121,7 @@ internal static class ClassroomCommand
             DataFolder = Path.Combine(Path.GetTempPath(), $"raftmq-classroom-{configuration.StateName}-{index}"),
             RemoveDataAtStop = true,
 
-            // The assignment has no users.
+            // The assignment has no users, so the guest may log in from any address.
             Access = new AccessOptions { Guest = GuestAccess.Anywhere },
         };
     }

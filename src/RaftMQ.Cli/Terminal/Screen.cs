@@ -3,8 +3,7 @@ using System.Text;
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>
-/// Shows a text in place of the previous text, on the alternate screen of a terminal. At the end the terminal gets its old screen
-/// back.
+/// Shows a text in place of the previous text, on the alternate screen of a terminal. Disposing restores the previous screen.
 /// </summary>
 internal sealed class Screen : IDisposable
 {

@@ -13,7 +13,8 @@ internal sealed class PasswordOptions
     private const int MaxCharacters = UserRules.MaxPasswordLength;
 
     /// <summary>
-    /// The length of a generated password, which gives 142 bits. No character of its alphabet needs quoting in a shell.
+    /// The length of a generated password: 24 characters give 142 bits of entropy. No character of its alphabet needs quoting in
+    /// a shell.
     /// </summary>
     private const int GeneratedCharacters = 24;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";

@@ -71,7 +71,8 @@ internal static class TokenCommand
     {
         var id = new Argument<string>("ID") { Description = "Id of the token, as `raftmq token list` shows it." };
 
-        // Refuse anything but an id. The value goes into the path of a request, which a node may log, so it must not be a secret.
+        // Accept only a token id. A user might pass the token's secret by mistake, and the value goes into the path of a request,
+        // which a node may log.
         id.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && !text.All(char.IsAsciiHexDigit))

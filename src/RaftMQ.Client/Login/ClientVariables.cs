@@ -24,7 +24,7 @@ public static class ClientVariables
     /// <summary>The passphrase of an encrypted backup.</summary>
     public const string Passphrase = "RAFTMQ_PASSPHRASE";
 
-    /// <summary>Allows secrets in clear text. A node has a setting with the same variable.</summary>
+    /// <summary>The variable that allows secrets in clear text. A node reads the same variable as one of its settings.</summary>
     public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace RaftMQ.Client.Login;
 
 /// <summary>
 /// Adds the password or the token to each request. A refused login or certificate becomes a <see cref="CommandFailedException"/>.
-/// Then the request had no effect, and must not be retried: a node blocks a client after a few failed logins.
+/// After this exception the request has had no effect, and must not be retried: a node blocks a client after a few failed logins.
 /// </summary>
 /// <param name="scheme">The scheme of all requests.</param>
 internal sealed class LoginHandler(ClientCredentials credentials, string scheme, HttpMessageHandler inner)

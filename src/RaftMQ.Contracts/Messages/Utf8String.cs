@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
 
-// A payload may have 16 MiB. As a .NET string it would take twice that memory, and leave a large buffer in the shared pool.
+// A payload may have 16 MiB, so it is kept as UTF-8. As a .NET string the payload would need twice that memory, and would leave a
+// large buffer in the shared pool.
 
 /// <summary>A JSON string that stays in UTF-8.</summary>
 [JsonConverter(typeof(Utf8StringConverter))]

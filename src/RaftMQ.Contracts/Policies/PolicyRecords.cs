@@ -33,7 +33,10 @@ public sealed record PolicyResponse
     /// <summary>The pattern for queue names.</summary>
     public required string Pattern { get; init; }
 
-    /// <summary>True in a policy of the management API, whose pattern is a regular expression; otherwise missing.</summary>
+    /// <summary>
+    /// True if the policy comes from the management API, where the pattern is a regular expression. Otherwise the field is
+    /// missing.
+    /// </summary>
     public bool? IsRegex { get; init; }
 
     /// <summary>

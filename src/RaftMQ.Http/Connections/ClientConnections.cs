@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Connections;
 
 /// <summary>
 /// Counts and limits the connections of clients. A connection over the limit gets an error response to its first request, and is
-/// closed. Only a few such connections wait for a request at a time.
+/// closed. Only a few connections over the limit may wait for their first request at the same time.
 /// </summary>
 public sealed class ClientConnections(HttpOptions options)
 {

@@ -10,8 +10,8 @@ namespace RaftMQ.Http.Connections;
 public static class HttpLimits
 {
     /// <summary>
-    /// The maximum number of connections over <see cref="HttpOptions.MaxConnections"/> that wait for their first request in order
-    /// to refuse it. One more such connection evicts the oldest.
+    /// The maximum number of connections over <see cref="HttpOptions.MaxConnections"/> that stay open so that the node can refuse
+    /// their first request. If one more connection arrives, the oldest is evicted.
     /// </summary>
     public const int MaxRefusedConnections = 64;
 
@@ -53,8 +53,9 @@ public static class HttpLimits
     public const int MaxDefinitionTokens = 3_000_000;
 
     /// <summary>
-    /// The upper bound for the size of a request body, whatever the limits of the cluster. It is twice the largest request: a
-    /// typical text at most doubles in JSON, and Base64 needs four bytes for three.
+    /// The upper bound for the size of a request body, whatever the limits of the cluster. The bound is twice the size of the
+    /// broker's largest request, to allow for encoding: a typical text at most doubles in JSON, and Base64 needs four bytes for
+    /// three.
     /// </summary>
     public const int LargestBodyBytes = 2 * MessageBroker.MaxRequestBytes;
 

@@ -7,8 +7,8 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Connections;
 
 /// <summary>
-/// Keeps one user from occupying all connections of the port, for example with long polls. Until a connection is closed, it
-/// counts for the first user that has logged in on it.
+/// Keeps one user from occupying all connections of the port, for example with long polls. A connection counts towards the limit
+/// of the first user who logs in on it, until the connection is closed.
 /// </summary>
 /// <param name="maxConnections">The limit of the whole port.</param>
 internal sealed class UserConnections(int maxConnections)

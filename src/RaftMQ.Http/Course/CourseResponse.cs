@@ -23,8 +23,8 @@ internal static class CourseResponse
     public static void Done(HttpResponse response, int status) => JsonResponse.Write(response, status, """{"success":true}"""u8);
 
     /// <summary>
-    /// Writes <c>{"success":false}</c> for an empty topic. It throws no exception, because clients poll empty topics all the time
-    /// and exceptions are slow.
+    /// Writes <c>{"success":false}</c> for an empty topic. This method throws no exception, because clients poll empty topics all
+    /// the time and exceptions are slow.
     /// </summary>
     public static Task EmptyAsync(HttpContext context)
     {

@@ -82,8 +82,8 @@ internal sealed class MessageRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Returns the number of messages to get. People ask for a huge count to see all messages, so a count over the maximum is
-    /// accepted if the queue has no more ready messages than the maximum.
+    /// Returns how many messages a get request should receive. People often ask for a huge count to see all messages. So a count
+    /// over the maximum is accepted if the number of ready messages is within the maximum.
     /// </summary>
     private static async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {

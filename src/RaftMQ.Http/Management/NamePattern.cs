@@ -7,9 +7,9 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Management;
 
 /// <summary>
-/// The regular expression by which a client filters one list. Any user may send one, so its time and memory are limited.
-/// <see cref="RegexOptions.NonBacktracking"/> is no solution: it may take seconds and hundreds of megabytes to build its
-/// automaton.
+/// The regular expression by which a client filters one list. Any user may send a pattern, so the time and the memory for
+/// matching are limited. <see cref="RegexOptions.NonBacktracking"/> is not used, because that engine may take seconds and
+/// hundreds of megabytes to build its automaton.
 /// </summary>
 internal sealed partial class NamePattern
 {

@@ -18,8 +18,8 @@ internal sealed class NodeRoutes(HttpService service)
     private static readonly string[] _features = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
 
     /// <summary>
-    /// RabbitMQ's health checks that only report whether this node is ready. They look for faults that readiness covers, or that
-    /// RaftMQ cannot have.
+    /// The health checks of RabbitMQ for which RaftMQ only reports whether this node is ready. The faults that these checks look
+    /// for either make a node not ready, or cannot occur in RaftMQ.
     /// </summary>
     private static readonly string[] _checks =
     [
@@ -83,8 +83,8 @@ internal sealed class NodeRoutes(HttpService service)
     }
 
     /// <summary>
-    /// The health check for alarms. It also fails while a virtual host has used up its share of a limit, so it must not be used
-    /// as a readiness probe.
+    /// The health check for alarms. Do not use this check as a readiness probe: it also fails while a single virtual host has
+    /// used up its share of a limit.
     /// </summary>
     private async Task CheckAlarmsAsync(HttpContext context)
     {

@@ -102,8 +102,8 @@ internal sealed class UserRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Describes a user with the tags that a client has stored. If the role was changed through <c>/v1</c> afterwards, the tag of
-    /// the new role replaces the tags of the old role.
+    /// Describes a user with the tags that a client has stored. If the role was changed through <c>/v1</c> after the tags were
+    /// stored, the tag of the new role replaces the tags of the old role.
     /// </summary>
     private static JsonObject Describe(string name, UserRole role, string? written)
     {

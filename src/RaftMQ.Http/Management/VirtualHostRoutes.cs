@@ -17,7 +17,10 @@ internal sealed class VirtualHostRoutes(HttpService service)
         routes.MapDelete("/vhosts/{vhost}", DeleteAsync).Requires(Requirement.Admin);
     }
 
-    /// <summary>The default queue type in a request or a file; null for none. An export has the type in its metadata.</summary>
+    /// <summary>
+    /// Reads the default queue type from a request or a definitions file; null for none. An exported file has the type in the
+    /// metadata of the virtual host.
+    /// </summary>
     public static QueueType? ReadQueueType(ManagementFields fields)
     {
         string? type = fields.Text(DefaultQueueType) ?? fields.Object("metadata").Text(DefaultQueueType);

@@ -34,8 +34,8 @@ internal static class MessageWriter
     /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
     public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages)
     {
-        // Large message headers make this a large response. They are encoded in one piece, and may need six times their stored
-        // size after escaping.
+        // Treat the response as large if a message has large headers. Headers are encoded in one piece, and may need six times
+        // their stored size after escaping.
         if (messages.Any(message => message.HeadBytes > PieceBytes))
         {
             await ApiRequest.Of(context).ReserveResponseAsync();

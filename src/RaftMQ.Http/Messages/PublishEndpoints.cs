@@ -116,7 +116,7 @@ internal static class PublishEndpoints
 
     /// <summary>
     /// Returns the error for a whole list of messages; null if all messages are published. If the outcome of any message is
-    /// unknown, the error reports that instead of the refusals.
+    /// unknown, the error reports the unknown outcome instead of the refusals.
     /// </summary>
     private static Problem? SummaryOf(PublishResult[] results)
     {

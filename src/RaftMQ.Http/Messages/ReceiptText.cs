@@ -5,8 +5,8 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Messages;
 
 /// <summary>
-/// Encodes a receipt as text. The text contains the id of the queue, so that it never matches a new queue of the same name. It
-/// also contains a checksum of the queue's name, to detect a receipt that belongs to another queue.
+/// Encodes a receipt as text. The text contains the id of the queue, so that the receipt never matches a new queue of the same
+/// name. The text also contains a checksum of the queue's name, to detect a receipt that belongs to another queue.
 /// </summary>
 internal static class ReceiptText
 {

@@ -5,13 +5,15 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Metrics;
 
-/// <summary>The metrics for Prometheus (<c>docs/reference/metrics.md</c>). They need no leader.</summary>
+/// <summary>
+/// The metrics for Prometheus (<c>docs/reference/metrics.md</c>). A node serves them even if the cluster has no leader.
+/// </summary>
 internal static class MetricsEndpoint
 {
     private const string PrometheusType = "text/plain; version=0.0.4; charset=utf-8";
     private const int MaxValues = 100;
 
-    // Not MapFeature: Prometheus sends a list by repeating a parameter, which QueryCheck would refuse.
+    // Do not use MapFeature here: it refuses repeated query parameters, and Prometheus repeats a parameter to send a list.
     public static void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", GetMetricsAsync).AndHead().WithTags("Node")
         .Requires(Requirement.Monitor with { NeedsNoLeader = true }).Produces<string>(contentType: "text/plain");
 

@@ -11,8 +11,8 @@ using RaftMQ.Http.Management;
 namespace RaftMQ.Http.OpenApi;
 
 /// <summary>
-/// Generates the OpenAPI document from a node's endpoints. It uses a container of its own, because registering the services of
-/// OpenAPI in the node's container would load their assemblies at every start.
+/// Generates the OpenAPI document from a node's endpoints. The generator has its own dependency injection container, because
+/// registering the services of OpenAPI in the node's container would load their assemblies at every start.
 /// </summary>
 internal static class DocumentGenerator
 {
@@ -51,8 +51,8 @@ internal static class DocumentGenerator
             : new(ErrorStatus, typeof(ProblemResponse), [ProblemWriter.ProblemJson]);
         var methods = new HttpMethodMetadata(RouteConventions.MethodsOf(route).Except([HttpMethods.Head, HttpMethods.Options]));
 
-        // Remove a false request body: ASP.NET's request delegate generator declares an array parameter of the query as a body,
-        // too.
+        // Remove a request body that the route does not have: ASP.NET's request delegate generator declares an array parameter of
+        // the query as a body, too.
         IEnumerable<object> metadata = route.Metadata.Where(each => each is not IAcceptsMetadata { RequestType.IsArray: true });
         return new RouteEndpoint(
             route.RequestDelegate!, route.RoutePattern, route.Order, new([.. metadata, error, methods]), route.DisplayName);
@@ -77,7 +77,7 @@ internal static class DocumentGenerator
         };
         document.Components!.SecuritySchemes = schemes;
 
-        // The empty requirement is for the guest, who needs no credentials.
+        // The empty security requirement stands for the guest, who needs no credentials.
         document.Security =
         [
             .. schemes.Keys.Select(name => new OpenApiSecurityRequirement { [new(name, document)] = [] }),

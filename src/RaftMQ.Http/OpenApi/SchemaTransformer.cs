@@ -76,7 +76,7 @@ internal sealed class SchemaTransformer : IOpenApiSchemaTransformer
             schema.Enum = EnumOf(Reason.All.Select(reason => reason.Token));
         }
 
-        // An optional field is left out instead of being null.
+        // Remove null from the schema of an optional field: the JSON omits the field instead of sending null.
         if (property.ShouldSerialize is not null && !HttpJson.IsRequired(property)
             && !attributes.OfType<AcceptsNullAttribute>().Any())
         {

@@ -73,7 +73,8 @@ internal sealed class AccessMiddleware(HttpService service)
     {
         try
         {
-            // Some of RabbitMQ's clients send their credentials only after a 401.
+            // Respond with 401 to a management request without credentials. Some RabbitMQ clients send their credentials only
+            // after a 401.
             Credentials shown = AuthorizationHeader.Read(context) with { NeedsNoLeader = requirement.NeedsNoLeader };
             return shown is { Secret: null, Certificate: null } && ManagementApi.Handles(context)
                 ? throw new ProblemException(new Problem(Reason.NotAuthenticated, "the request has no credentials"))

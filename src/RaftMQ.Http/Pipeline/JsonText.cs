@@ -4,7 +4,7 @@ namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
 /// Escapes UTF-8 for JSON strings. It escapes only what RFC 8259 (section 7) demands, so that a message comes back as it was
-/// sent. The encoders of .NET escape more, and do not tell the length in advance.
+/// sent. The encoders of .NET are not used: they escape more, and do not report the escaped length in advance.
 /// </summary>
 internal static class JsonText
 {

@@ -3,7 +3,10 @@ using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Pipeline;
 
-/// <summary>Limits the large responses in memory. Requests wait and are never refused, and users take turns.</summary>
+/// <summary>
+/// Limits the number of large responses in memory. A request over the limit waits and is never refused. Waiting users are served
+/// in turn.
+/// </summary>
 internal sealed class ListGate(HttpOptions options)
 {
     private readonly Turns _places = new(options.MaxLists, (options.MaxLists + 1) / 2);

@@ -14,9 +14,9 @@ internal static class OtherSites
         IsForeign(context.Request.Headers) ? throw new ProblemException(new Problem(Reason.CrossSite)) : next(context);
 
     /// <summary>
-    /// Refuses a request from a browser that does not name the sending site. Use it for a GET that changes something. Without
-    /// TLS, a browser does not say which site has sent a GET. The browser may also add a saved password, so a login proves
-    /// nothing.
+    /// Refuses a browser request that does not say which site has sent it. Call this method for a GET that changes something.
+    /// Without TLS, a browser never names the site that has sent a GET. A login does not make the request safe, because the
+    /// browser may add a saved password.
     /// </summary>
     /// <exception cref="ProblemException">Another site may have sent the request.</exception>
     public static void RequireKnownSender(IHeaderDictionary headers)

@@ -8,7 +8,7 @@ namespace RaftMQ.Http.Pipeline;
 /// Endpoint metadata: the role or permission that a client needs, checked before the request body is read.
 /// <see cref="BrokerSession"/> checks each operation again, with the names of the queues and exchanges that the operation uses.
 /// </summary>
-/// <param name="Role">The role that is enough; null if the route needs no login.</param>
+/// <param name="Role">The role that is sufficient for the route; null if the route needs no login.</param>
 internal sealed record Requirement(UserRole? Role)
 {
     public static Requirement Anyone { get; } = new(Role: null);

@@ -25,7 +25,7 @@ internal static class RouteConventions
     public static T Requires<T>(this T route, Requirement requirement)
         where T : IEndpointConventionBuilder => route.WithMetadata(requirement);
 
-    /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Only for a request that changes nothing.</summary>
+    /// <summary>Lets a <c>GET</c> route serve <c>HEAD</c>, too. Use this method only for a route that changes nothing.</summary>
     public static T AndHead<T>(this T route)
         where T : IEndpointConventionBuilder => route.WithMetadata(new HttpMethodMetadata(_getAndHead));
 

@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
 /// Decodes and checks the names in request paths. Kestrel decodes a path except for <c>%2F</c>, so the names "a/b" and "a%2Fb"
-/// would look the same. Therefore the router gets the encoded path, and the route values are decoded once afterwards.
+/// would look the same. Therefore the router gets the encoded path, and the route values are decoded once, after routing.
 /// </summary>
 internal static class RoutePaths
 {
@@ -37,7 +37,10 @@ internal static class RoutePaths
         context.Request.Path = new PathString(path.StartsWith('/') ? path : "/");
     }
 
-    /// <summary>Decodes the route values. A plus sign means a space only in forms, so it stays (RFC 3986, 2.1).</summary>
+    /// <summary>
+    /// Decodes the route values. A plus sign means a space only in forms, so a plus sign in a path is not changed (RFC 3986,
+    /// 2.1).
+    /// </summary>
     /// <exception cref="ProblemException">A value is not percent-encoded UTF-8.</exception>
     public static void DecodeValues(HttpContext context)
     {
@@ -53,12 +56,12 @@ internal static class RoutePaths
     /// <summary>Returns a decoded route value, for handlers that take only an <c>HttpContext</c>.</summary>
     public static string RouteText(this HttpContext context, string parameter) => (string)context.Request.RouteValues[parameter]!;
 
-    /// <summary>Checks the name of something that <c>/v1</c> can create. It must not have a slash.</summary>
+    /// <summary>Checks the name of something that <c>/v1</c> can create. The name must not have a slash.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static string NewName(string name) =>
         QueueNames.Check(name) is { } problem ? throw new ProblemException(problem) : name;
 
-    /// <summary>Checks the name of a queue or exchange that the request does not create. It may have slashes.</summary>
+    /// <summary>Checks the name of a queue or exchange that the request does not create. The name may have slashes.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static Utf8Text ExistingName(string name) =>
         QueueNames.CheckExisting(name) is { } problem ? throw new ProblemException(problem) : Utf8Text.Of(name);

@@ -15,7 +15,7 @@ internal static class NodeEndpoints
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        // Not MapFeature, which refuses unknown query parameters: a load balancer may add any query.
+        // Do not use MapFeature here: it refuses unknown query parameters, and a load balancer may add any parameter.
         RouteGroupBuilder api = routes.MapGroup("").WithTags("Node");
         api.MapGet("/v1/node", GetNodeAsync).AndHead().Requires(Requirement.Monitor with { NeedsNoLeader = true })
             .Produces<NodeReport>();

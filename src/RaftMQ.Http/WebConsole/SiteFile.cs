@@ -2,7 +2,7 @@ using System.IO.Compression;
 
 namespace RaftMQ.Http.WebConsole;
 
-/// <summary>A file of the console. It is compressed once, when a browser first asks.</summary>
+/// <summary>A file of the console. It is compressed once, when a browser first requests the file.</summary>
 /// <param name="name">The path in the folder <c>Site</c>.</param>
 internal sealed class SiteFile(string name, byte[] content)
 {

@@ -10,8 +10,8 @@ internal static class ConfigurationRules
     private const int HeartbeatsPerElection = 4;
 
     /// <summary>
-    /// The number of log segments that need disk space in addition to the spare segments: the current segment, two for the
-    /// reserve (docs/decisions/0009), and one for snapshots and waiting messages.
+    /// The number of log segments that need disk space in addition to the spare segments: the current segment, two segments for
+    /// the disk reserve (docs/decisions/0009), and one segment for snapshots and waiting messages.
     /// </summary>
     private const int SegmentsBesideTheSpares = 4;
 

@@ -110,8 +110,9 @@ internal static class MemoryShares
     public static long BodyBytesOf(long available) => Math.Clamp(available / 16, MinShareBytes, 128 * Megabyte);
 
     /// <summary>
-    /// Returns the memory for AMQP connections: 1/8 of the available memory, from 8 to 512 MiB. Eight of the largest messages
-    /// fit. The share is large because AMQP cannot refuse a single message that does not fit: the node must close the connection.
+    /// Returns the memory for AMQP connections: 1/8 of the available memory, from 8 to 512 MiB. This is enough for eight messages
+    /// of the maximum size. The share is large because AMQP cannot refuse a single message that does not fit: the node must close
+    /// the connection.
     /// </summary>
     public static long AmqpBytesOf(long available) => Math.Clamp(available / 8, MinShareBytes, 512 * Megabyte);
 

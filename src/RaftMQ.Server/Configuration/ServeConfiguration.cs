@@ -56,7 +56,7 @@ internal sealed record ServeConfiguration
     /// <summary>Whether the node may listen without encryption on an address that other machines can reach.</summary>
     public bool AllowInsecure { get; init; }
 
-    /// <summary>From where the guest may log in; null for the default.</summary>
+    /// <summary>The addresses from which the guest may log in; null for the default.</summary>
     public GuestAccess? Guest { get; init; }
 
     /// <summary>The limits of logins.</summary>
@@ -124,7 +124,7 @@ internal sealed record Budgets
     public long MemoryBytesHere => MemoryBytes > 0 ? MemoryBytes : MemoryShares.Heap.DefaultBudgetBytes;
 }
 
-/// <summary>The keys under <c>timeouts</c>. They are in milliseconds, and Raft counts in ticks.</summary>
+/// <summary>The keys under <c>timeouts</c>. The keys are in milliseconds, whereas Raft counts in ticks.</summary>
 internal sealed record Timeouts
 {
     private static readonly ReplicaOptions Replica = ReplicaOptions.Default;
@@ -135,8 +135,8 @@ internal sealed record Timeouts
     public int ElectionMs { get; init; } = Raft.ElectionTimeoutTicks * Raft.TickMilliseconds;
 
     /// <summary>
-    /// The upper bound of the adaptive election timeout. The default leaves room to adapt. If <see cref="ElectionMs"/> is above
-    /// that default, both values are equal and the timeout is fixed.
+    /// The upper bound of the adaptive election timeout. If <see cref="ElectionMs"/> is above the usual default of this bound,
+    /// the default becomes <see cref="ElectionMs"/>, and the timeout no longer adapts.
     /// </summary>
     public int MaxElectionMs
     {
@@ -151,9 +151,9 @@ internal sealed record Timeouts
     public int RequestMs { get; init; } = Replica.RequestTimeoutMilliseconds;
 
     /// <summary>
-    /// The lowest allowed value of <see cref="CutOffMs"/>, the time after which a node that no leader confirms closes its AMQP
-    /// connections. A normal election must not close connections, so half of this time is for the leader's confirmations, and the
-    /// other half for an election.
+    /// The lowest allowed value of <see cref="CutOffMs"/>. A node closes its AMQP connections if no leader has confirmed the node
+    /// for that long. A normal election must not close connections, so the minimum has two equal parts: one for the leader's
+    /// confirmations, and one for an election.
     /// </summary>
     public int ShortestCutOffMs => 4 * ElectionMs;
 

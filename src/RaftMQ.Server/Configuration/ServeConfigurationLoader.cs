@@ -155,7 +155,7 @@ internal static class ServeConfigurationLoader
             .Aggregate(configuration, (sofar, property) => Set(sofar, prefix + property.Name, property.Value));
     }
 
-    // A relative path in the file is relative to the file.
+    // A relative path in the file is relative to the folder of the configuration file.
     private static string RelativeTo(string path, string folder) =>
         folder.Length == 0 ? folder : Path.GetFullPath(folder, Path.GetDirectoryName(Path.GetFullPath(path))!);
 }

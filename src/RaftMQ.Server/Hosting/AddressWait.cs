@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Hosting;
 
 /// <summary>
 /// Retries the start of a node while a listen address is not available. When a machine boots, the name service and the network
-/// may start later than the node. Another process may use the port for a while.
+/// may start later than the node. Another process may use the port for a short time.
 /// </summary>
 internal static partial class AddressWait
 {

@@ -26,7 +26,7 @@ internal sealed class ClientListener : IAsyncDisposable
     /// <param name="connections">Limits the connections.</param>
     /// <param name="use">Sets up the request pipeline.</param>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
-    /// <param name="sniffer">Sees each connection before HTTP does; null for none.</param>
+    /// <param name="sniffer">Middleware that sees each connection before the HTTP server does; null for none.</param>
     /// <param name="security">TLS and the limit for each remote address; null for neither.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<ClientListener> StartAsync(

@@ -39,7 +39,7 @@ internal static partial class FolderWait
         }
         catch (Exception failure) when (failure is UnauthorizedAccessException or IOException or TooManyOpenFilesException)
         {
-            // Stop waiting. The node gets the same error when it starts, and explains the error then.
+            // Stop waiting. The start of the node fails with the same error, and the error is explained there.
             return true;
         }
     }

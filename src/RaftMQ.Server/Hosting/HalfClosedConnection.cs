@@ -5,14 +5,15 @@ namespace RaftMQ.Server.Hosting;
 
 /// <summary>
 /// Serves clients that close their sending side after the request. Kestrel treats the end of the input as the end of the
-/// connection: it cancels the request and drops the response. A client that has closed the whole connection looks the same until
-/// the node sends something (RFC 9293, section 3.6). A disconnected client must not receive messages. So while the request waits,
-/// the node probes the connection: it sends the first bytes of the response early, one by one.
+/// connection: it cancels the request and drops the response. The node cannot tell a half-closed connection from a fully closed
+/// one until the node sends something (RFC 9293, section 3.6). The difference matters, because messages must not be delivered to
+/// a disconnected client. So while the request waits, the node probes the connection: it sends the first bytes of the response
+/// early, one by one.
 /// </summary>
 internal sealed class HalfClosedConnection : IDuplexPipe
 {
-    // The pause before the first probe. Most requests have their response by then. Each further pause is twice as long, so the
-    // nine bytes of "HTTP/1.1 " are enough for 50 seconds.
+    // The pause before the first probe. Most requests are complete before this pause ends. Each further pause is twice as long,
+    // so the nine bytes of "HTTP/1.1 " are enough for 50 seconds.
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
     private readonly ProbingWriter _output;

@@ -11,9 +11,9 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// The connection middleware before HTTPS. A connection is counted before its handshake. A connection over the limit is refused
-/// after the handshake, because only then can the client read the refusal. <see cref="HalfClosedConnection"/> is not used: behind
-/// TLS, a write does not show whether the client has disconnected.
+/// The connection middleware that runs before HTTP on a TLS port. A connection is counted before its handshake. A connection over
+/// the limit is refused after the handshake, because only then can the client read the refusal.
+/// <see cref="HalfClosedConnection"/> is not used: behind TLS, a write does not show whether the client has disconnected.
 /// </summary>
 internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
 {

@@ -11,9 +11,9 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Starts a node that joins a running cluster, or has joined before. A node without data asks for the cluster's id and members,
-/// and waits until a member responds. A node with data has the id and the members in its log. Such a node still asks, in case its
-/// log is damaged, and continues without a response after a short timeout. A folder of another cluster is refused.
+/// Starts a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and members,
+/// and waits until a member responds. A node with data has the id and the members in its log. That node also asks, in case its
+/// log is damaged, but starts anyway if no member responds within a short timeout. A folder of another cluster is refused.
 /// </summary>
 internal static partial class JoiningNode
 {
@@ -40,7 +40,8 @@ internal static partial class JoiningNode
         catch (Exception other) when (
             other is StorageDamagedException or StorageRefusedException or IOException or UnauthorizedAccessException)
         {
-            // Continue with the unchanged plan. The node gets the same error when it starts, and explains the error then.
+            // Continue with the unchanged plan. The start of the node fails with the same error, and the error is explained
+            // there.
             return plan;
         }
 

@@ -27,8 +27,8 @@ internal static class KestrelHost
             transport.MaxReadBufferSize = MemoryShares.BufferBytes;
             transport.MaxWriteBufferSize = MemoryShares.BufferBytes;
 
-            // Saves two thread switches for each request. Inline scheduling is safe, because sockets still complete on the thread
-            // pool, and the replica's thread never writes to a client.
+            // Inline scheduling saves two thread switches for each request. It is safe, because sockets still complete on the
+            // thread pool, and the replica's thread never writes to a client.
             transport.UnsafePreferInlineScheduling = true;
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(

@@ -25,8 +25,8 @@ internal static class ListenAddress
     private static IPAddress Every => Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
 
     /// <summary>
-    /// Resolves a listen address. If the port may be public, a name that has only loopback addresses resolves to the wildcard
-    /// address, because Debian resolves a machine's own name to 127.0.1.1.
+    /// Resolves a listen address. If the port may be public and the name has only loopback addresses, the result is the wildcard
+    /// address. The reason is that Debian resolves a machine's own name to 127.0.1.1, which other machines cannot reach.
     /// </summary>
     /// <param name="address">The address in the configuration.</param>
     /// <param name="place">The key of the address in the configuration.</param>

@@ -54,7 +54,8 @@ internal sealed record NodePlan
     public string? ListenWarning { get; init; }
 
     /// <summary>
-    /// The connections to the other nodes. If there is no address to listen on, the other nodes use <see cref="Clients"/>.
+    /// The options for the connections to the other nodes. If the options have no listen address, the other nodes connect to the
+    /// client port (<see cref="Clients"/>).
     /// </summary>
     public required PeerNetworkOptions Peers { get; init; }
 

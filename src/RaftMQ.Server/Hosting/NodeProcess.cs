@@ -23,8 +23,8 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal static partial class NodeProcess
 {
-    // The time limit for an orderly stop. The node itself stops within about three seconds. One more second is for sending the
-    // last responses, and the last second is for the remaining work.
+    // The time limit for an orderly stop. The node itself stops within about three seconds. The fourth second is for sending the
+    // last responses, and the fifth is for the remaining work.
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
 
@@ -41,7 +41,8 @@ internal static partial class NodeProcess
     private static readonly TimeSpan LastRequests = TimeSpan.FromMilliseconds(400);
 
     /// <summary>
-    /// The timeout for draining, after which the remaining connections are closed. The node has sent all responses well before.
+    /// The timeout for draining, after which the remaining connections are closed. The node has sent all responses long before
+    /// this timeout.
     /// </summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(4);
 
@@ -162,7 +163,7 @@ internal static partial class NodeProcess
         await Task.WhenAny(stopping, Task.Delay(StopLimit));
         if (!stopping.IsCompleted)
         {
-            // Exit instead of throwing. An exception would dispose the node, which would hang in the same way.
+            // Exit instead of throwing. An exception would dispose the node, and the disposal would hang, too.
             await Console.Error.WriteLineAsync(
                 $"raftmq: the node did not stop within {StopLimit.TotalSeconds} s and was killed; all acknowledged data is on "
                 + "disk");

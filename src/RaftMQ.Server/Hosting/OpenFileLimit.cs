@@ -11,8 +11,8 @@ namespace RaftMQ.Server.Hosting;
 internal static partial class OpenFileLimit
 {
     /// <summary>
-    /// The number of file descriptors that the node needs without clients: up to 220 for the program's libraries, which .NET
-    /// opens twice each, 100 for peers (64 connections in their handshake, and two for each of 18 members), and some for the log,
+    /// The number of file descriptors that the node needs without clients: up to 220 for the program's libraries (.NET opens each
+    /// library twice), 100 for peers (64 connections in their handshake, and two for each of 18 members), and some for the log,
     /// bodies and snapshots.
     /// </summary>
     public const int ReservedForNode = 352;
@@ -38,7 +38,7 @@ internal static partial class OpenFileLimit
         return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out int limit) ? limit : null;
     }
 
-    /// <summary>Lowers the maximum of client connections to what the limit allows, and logs the change.</summary>
+    /// <summary>Lowers the maximum number of client connections to fit the limit of open files, and logs the change.</summary>
     /// <param name="limit">The limit of the process; null for none.</param>
     /// <param name="ports">How many protocols the node serves. Each protocol gets the same number of connections.</param>
     /// <exception cref="CommandFailedException">The limit is too low for a node.</exception>

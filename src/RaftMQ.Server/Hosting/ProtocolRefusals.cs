@@ -8,9 +8,9 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Adds the reason and the limit to the headers of Kestrel's own error responses. Kestrel refuses invalid HTTP, and an oversized
-/// request line or header, with a response that has no body. This class observes the event that Kestrel raises before it sends
-/// that response.
+/// Adds the reason for a refusal and the exceeded limit to the headers of Kestrel's own error responses. Kestrel refuses invalid
+/// HTTP, and an oversized request line or header, with a response that has no body. This class observes the event that Kestrel
+/// raises before it sends that response.
 /// </summary>
 internal sealed class ProtocolRefusals : IObserver<KeyValuePair<string, object?>>
 {

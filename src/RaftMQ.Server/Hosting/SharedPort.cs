@@ -59,7 +59,8 @@ internal sealed partial class SharedPort(
     {
         PipeReader input = connection.Transport.Input;
 
-        // ConnectionClosed is not used: that token is also cancelled when a client has only closed its sending side.
+        // Do not link this timeout to ConnectionClosed: that token is also cancelled when a client has only closed its sending
+        // side.
         using var limit = new CancellationTokenSource(HttpLimits.SniffTimeout);
         try
         {

@@ -30,7 +30,7 @@ internal sealed partial class StopSignal
 
     /// <summary>Listens to the signals of this process.</summary>
     /// <param name="supervised">
-    /// Whether the supervisor handles Ctrl-C and the terminal. Then the end of standard input stops the node.
+    /// Whether the supervisor handles Ctrl-C and the terminal. If true, the end of standard input stops the node.
     /// </param>
     /// <param name="logger">Gets a line for each ignored signal.</param>
     public static StopSignal OfProcess(bool supervised, ILogger logger)
@@ -82,7 +82,9 @@ internal sealed partial class StopSignal
         });
     }
 
-    /// <summary>Whether this process has a controlling terminal. Only then can /dev/tty be opened (tty(4)).</summary>
+    /// <summary>
+    /// Whether this process has a controlling terminal. The test is to open /dev/tty, which fails without a terminal (tty(4)).
+    /// </summary>
     private static bool HasTerminal()
     {
         try

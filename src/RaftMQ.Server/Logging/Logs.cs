@@ -7,7 +7,7 @@ namespace RaftMQ.Server.Logging;
 internal static class Logs
 {
     /// <summary>
-    /// Creates the loggers of this process. From then on, the process never waits for the reader of standard error.
+    /// Creates the loggers of this process. After this call, the process never waits for the reader of standard error.
     /// </summary>
     public static ILoggerFactory Create(LogFormat format)
     {
@@ -21,7 +21,7 @@ internal static class Logs
         logging.SetMinimumLevel(LogLevel.Information);
         logging.AddFilter("Microsoft", LogLevel.Warning);
 
-        // If this category is enabled, the framework creates an activity for every request.
+        // Disable this category, or the framework would create an activity for every request.
         logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
 
         // Silence the host's error about a listener that cannot start. The caller reports that failure in one line.

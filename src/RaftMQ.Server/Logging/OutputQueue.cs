@@ -43,8 +43,8 @@ internal sealed class OutputQueue : TextWriter
 
     /// <summary>
     /// Creates a queue for standard output. At its exit, the process waits up to a second for the queued lines. The queue does
-    /// not replace <see cref="Console.Out"/>: .NET locks that object while it writes, so every user of that object would wait,
-    /// too.
+    /// not replace <see cref="Console.Out"/>: .NET locks that object while it writes, so a blocked write would also block all
+    /// other code that uses the console.
     /// </summary>
     public static OutputQueue ToStandardOutput(Func<string, string> formatLoss) =>
         FlushedAtExit(new OutputQueue(Console.Out, formatLoss));

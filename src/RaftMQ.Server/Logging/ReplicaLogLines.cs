@@ -4,7 +4,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Server.Logging;
 
 /// <summary>
-/// The log lines for the events of a replica. Each says what happened, why, and what to do. In a JSON line, the name of the
+/// The log lines for the events of a replica. Each line says what happened, why, and what to do. In a JSON line, the name of the
 /// method is the <c>event</c>, and its parameters are the <c>values</c>.
 /// </summary>
 internal static partial class ReplicaLogLines

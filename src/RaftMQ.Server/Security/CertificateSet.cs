@@ -50,7 +50,8 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
         }
     }
 
-    // Requires an extended key usage. A certificate without that extension is valid for every usage (RFC 5280, section 4.2.1.12).
+    // Requires that the certificate allows the given extended key usage. A certificate without that extension is valid for every
+    // usage (RFC 5280, section 4.2.1.12).
     private static void RequireUsage(X509Certificate2 own, string usage, string name)
     {
         if (own.Extensions.OfType<X509EnhancedKeyUsageExtension>()

@@ -49,7 +49,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         }
         catch (Exception failure) when (HelloFailure.Is(failure) && connection.Features.Get<HandshakeDone>() is null)
         {
-            // The connection ends like any other with a failed handshake.
+            // The connection ends in the same way as after a failed handshake.
         }
     };
 

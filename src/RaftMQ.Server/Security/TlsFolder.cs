@@ -43,7 +43,7 @@ internal sealed partial class TlsFolder
     /// <summary>The certificates for new connections. Thread-safe.</summary>
     public CertificateSet Current => _current;
 
-    /// <summary>The days until the certificates expire; negative afterwards.</summary>
+    /// <summary>The days until the certificates expire; negative if they have expired.</summary>
     public double DaysLeft => (_current.ExpiresAt - _time.GetUtcNow()).TotalDays;
 
     /// <summary>

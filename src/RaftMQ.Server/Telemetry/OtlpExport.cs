@@ -24,7 +24,7 @@ internal sealed partial class OtlpExport : IDisposable
         _failures = new ExportFailures(logger);
         _sdk = OpenTelemetrySdk.Create(builder =>
         {
-            // The detector for environment variables comes last, so that the variables override the service name and the other
+            // The detector for environment variables is added last, so that the variables override the service name and the other
             // attributes.
             builder.ConfigureResource(resource => resource
                 .AddService("raftmq", serviceVersion: ProgramVersion.Number, serviceInstanceId: $"{node.Value}")
@@ -44,7 +44,7 @@ internal sealed partial class OtlpExport : IDisposable
 
     public void Dispose()
     {
-        // Shut down with a timeout first. Dispose alone would wait for seconds if the collector does not respond.
+        // Call Shutdown with a timeout before Dispose. Dispose alone would wait for seconds if the collector does not respond.
         _sdk.TracerProvider.Shutdown(LastExportMs);
         _sdk.MeterProvider.Shutdown(LastExportMs);
         _sdk.Dispose();

@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Limits the memory of large request bodies and of their parsed JSON. Two rules keep one user from locking out the others. A
-/// user with little memory in use may exceed the limit. And a slow request is aborted if a user with less memory in use is
-/// refused.
+/// Limits the memory of large request bodies and of their parsed JSON. Two rules keep one user from locking out the others.
+/// First, a user with little memory in use may exceed the limit. Second, when a user's request is refused, a slow request of a
+/// user with more memory in use is aborted.
 /// </summary>
 /// <param name="limit">The maximum number of bytes for all requests together. A request that is alone may exceed it.</param>
 /// <param name="timeout">How long a request may keep its memory before it can be aborted for another user.</param>
@@ -31,7 +31,8 @@ internal sealed class BodyMemory(long limit, TimeSpan timeout)
                 return true;
             }
 
-            // Release the refused share inside the lock. Then, of several competing bodies, the last is alone and is allowed.
+            // Release the refused share inside the lock. If several bodies compete for the memory, the last body is then alone,
+            // and a body that is alone is never refused.
             Release(share);
             long kept = _ofUsers.GetValueOrDefault(share.User);
 

@@ -8,7 +8,8 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the tokens are counted first.
+/// Parses the JSON of a request. A body of tiny values needs many times its size in memory, so the JSON tokens are counted before
+/// parsing.
 /// </summary>
 internal static class BoundedJson
 {

@@ -36,8 +36,8 @@ internal static class JsonBody
     private static readonly JsonSerializerOptions _options = new(HttpJson.Options) { Converters = { new UnpooledStrings() } };
 
     /// <summary>
-    /// Returns the metadata that tells OpenAPI the type of the body. The metadata lists no media type, because the router would
-    /// then refuse the other media types without an error text.
+    /// Returns the metadata that tells OpenAPI the type of the body. The metadata lists no media type, because with a listed type
+    /// the router would refuse all other types without an error text.
     /// </summary>
     public static IAcceptsMetadata MetadataOf<T>() => new AcceptsMetadata([], typeof(T));
 

@@ -8,7 +8,8 @@ namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
 /// Endpoint metadata: checks a query against the handler's parameters and their data annotations, before ASP.NET binds them. An
-/// unknown parameter is refused, because a mistyped condition such as <c>ifEmpty</c> would otherwise be ignored, and delete data.
+/// unknown parameter is refused, because a mistyped condition such as <c>ifEmpty</c> would otherwise be ignored, and the request
+/// would delete data.
 /// </summary>
 internal sealed class QueryCheck
 {

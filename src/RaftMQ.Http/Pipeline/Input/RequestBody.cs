@@ -5,7 +5,7 @@ namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
 /// A completely received request body. A small body in one piece stays in the buffer of the connection; all others are copied to
-/// a rented buffer. Dispose this after the last use of <see cref="Bytes"/>.
+/// a rented buffer. Dispose the body after the last use of <see cref="Bytes"/>.
 /// </summary>
 internal struct RequestBody : IDisposable
 {

@@ -21,7 +21,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
     private const int TokenBytes = 32;
 
     /// <summary>
-    /// The size up to which parsed JSON does not count towards the memory limit. The limit on connections bounds the total.
+    /// The size up to which parsed JSON does not count towards the memory limit. The limit on connections bounds the total memory
+    /// of these small bodies.
     /// </summary>
     private const int SmallJsonBytes = 16 * 1024;
 
@@ -116,8 +117,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
         TaskScheduler.Default);
 
     /// <summary>
-    /// Receives a large body into its own array. In the buffers of the connection the body would need as much memory again, and
-    /// Kestrel would keep that memory.
+    /// Receives a large body into a separate array. If the body first collected in the buffers of the connection, it would need
+    /// twice the memory, and Kestrel would keep those buffers.
     /// </summary>
     private async ValueTask<RequestBody> ReadLargeAsync(HttpRequest request, ReadResult read, int maxBytes)
     {

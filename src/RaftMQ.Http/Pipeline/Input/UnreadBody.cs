@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// Drains the rest of a body after the response. Closing a connection while the client still sends resets the connection, and
-/// then many clients never read why they were refused.
+/// Reads and discards the rest of a request body after the response is sent. Closing the connection while the client still sends
+/// would reset the connection, and many clients would never read the error response.
 /// </summary>
 internal static class UnreadBody
 {
@@ -24,8 +24,8 @@ internal static class UnreadBody
 
         try
         {
-            // If the header Expect is still set, the client has not sent the body. Do not read then: a read would send "100
-            // Continue".
+            // If the header Expect is still set, the client waits for "100 Continue" and has not sent the body. Skip IsReceived
+            // in that case, because its read would send "100 Continue".
             PipeReader body = context.Request.BodyReader;
             if (context.Request.Headers.Expect.Count == 0 && IsReceived(body))
             {
@@ -50,7 +50,8 @@ internal static class UnreadBody
         }
         catch (IOException) when (context.Response.HasStarted)
         {
-            // The body has ended early, and the response is sent. Kestrel would log an error if it read the body again.
+            // The body has ended early, and the response is already sent. Abort the connection, or Kestrel would read the body
+            // again and log an error.
             context.Abort();
         }
         catch (Exception end) when (end is IOException or OperationCanceledException)
@@ -59,7 +60,7 @@ internal static class UnreadBody
         }
         catch (InvalidOperationException)
         {
-            // A trailer is not UTF-8. Kestrel would log an error if it read the body again.
+            // A trailer is not UTF-8. Abort the connection, or Kestrel would read the body again and log an error.
             await context.Response.CompleteAsync();
             context.Abort();
         }
