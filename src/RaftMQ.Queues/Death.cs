@@ -17,7 +17,7 @@ public readonly record struct Death(
     Utf8Text Exchange,
     Utf8Text RoutingKey)
 {
-    /// <summary>Whether the headers CC and BCC were also routing keys at the time of <see cref="FirstSeconds"/>.</summary>
+    /// <summary>Whether the headers CC and BCC were also routing keys when the first of these deaths occurred.</summary>
     public bool HadMoreKeys { get; init; }
 
     /// <summary>Whether this record includes the very first death of the message.</summary>

@@ -19,8 +19,8 @@ public sealed record EngineLimits
     public const long IsolationMs = 30_000;
 
     /// <summary>
-    /// The time that a client has to subscribe after it has declared an existing auto-delete queue again, in milliseconds. During
-    /// this time, the queue is not deleted if its old consumers end because their node's run has ended.
+    /// The time that a client has to subscribe after it declares an auto-delete queue that already exists, in milliseconds.
+    /// During this time, the queue is kept even if it loses its last consumer because the run of that consumer's node ends.
     /// </summary>
     public const long SubscribeGraceMs = 60_000;
 
@@ -99,8 +99,8 @@ public sealed record EngineLimits
     public int MaxPolicies { get; init; } = HighestMaxPolicies;
 
     /// <summary>
-    /// The largest size of the state, as <see cref="Footprint"/> counts it. The leader sets this limit to the memory budget of
-    /// the smallest voter. By default there is no limit.
+    /// The maximum size of the state, in bytes as <see cref="Footprint"/> counts them. The leader sets this limit to the lowest
+    /// memory budget among the voters. By default there is no limit.
     /// </summary>
     public long MaxMemoryBytes { get; init; } = Highest;
 
@@ -117,9 +117,9 @@ public sealed record EngineLimits
     public int MaxWorkPerEntry { get; init; } = 600_000;
 
     /// <summary>
-    /// The maximum total size of the messages of one transaction, in bytes. A single message may be larger. To write an entry, a
-    /// node needs several times the entry's size in memory. So this limit depends on the voter with the least memory: the limit
-    /// is 3 MiB if that voter has 192 MiB, and never more than 16 MiB.
+    /// The maximum total size of the messages of one transaction, in bytes. A single message may be larger. A node needs several
+    /// times the size of an entry in memory to write the entry, so the limit depends on the voter with the least memory. The
+    /// limit is 3 MiB if that voter has 192 MiB, and is never more than 16 MiB.
     /// </summary>
     public int MaxTransactionBytes => (int)Math.Clamp(MaxMemoryBytes / 16, MaxMessageBytes, MessageContent.MaxBodyBytes);
 
@@ -161,7 +161,8 @@ public sealed record EngineLimits
         EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
         EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MaxWork),
 
-        // AdvanceTime needs at least one unit in each half of its budget and in each turn, or it would never finish due work.
+        // AdvanceTime splits its budget into two halves. Each half, and each turn of a queue, needs at least one unit of work.
+        // With less, AdvanceTime would never finish the work that is due.
         EngineLimit.WorkPerAdvance => new ValueRange(2, MaxWork),
         EngineLimit.WorkPerTurn or EngineLimit.MaxMessagesPerPurge => new ValueRange(1, MaxWork),
         EngineLimit.MaxMessages or EngineLimit.MaxBytes or EngineLimit.MaxMemoryBytes => new ValueRange(0, Highest),

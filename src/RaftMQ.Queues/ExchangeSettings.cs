@@ -38,8 +38,9 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     public bool IsDelayed { get; init; }
 
     /// <summary>
-    /// Whether the arguments name the default exchange (the empty name) as the alternate exchange. This setting routes no
-    /// message, but it overrides the alternate exchange that a policy would set.
+    /// Whether the arguments name the default exchange (the empty name) as the alternate exchange. The default exchange has no
+    /// bindings, so it routes no message. But the setting overrides the alternate exchange that a policy would give this
+    /// exchange.
     /// </summary>
     public bool HasEmptyAlternate { get; init; }
 

@@ -91,7 +91,8 @@ public readonly record struct Message : IPageValue
     public uint BodyLength => (uint)(BodyWord & MaxSize);
 
     /// <summary>
-    /// The priority that the publisher asked for. The <see cref="Position"/> has the priority that the queue uses.
+    /// The priority that the publisher requested. The queue may use a lower priority, which is stored in the
+    /// <see cref="Position"/>.
     /// </summary>
     public byte Priority => (byte)(EntryWord >> FlagBits);
 
@@ -101,7 +102,7 @@ public readonly record struct Message : IPageValue
     /// </summary>
     public long PublishedMs => (long)(TimeWord >> DeliveryCountBits);
 
-    /// <summary>How often the message has been delivered. The latest receipt has this count.</summary>
+    /// <summary>How often the message has been delivered. The receipt of the latest delivery contains this count.</summary>
     public int DeliveryCount => (int)(TimeWord & MaxDeliveryCount);
 
     /// <summary>The log time at which the message's own time to live ends, in milliseconds; 0 if the message has none.</summary>
@@ -193,7 +194,8 @@ public readonly record struct Message : IPageValue
         : this with { BodyWord = ((ulong)(ms + 1) << SizeBits) | BodyLength };
 
     /// <summary>
-    /// The log time after which the message is expired, by its own time to live or by <paramref name="timeToLiveMs"/>.
+    /// Returns the log time after which the message is expired. The shorter of the message's own time to live and
+    /// <paramref name="timeToLiveMs"/> applies.
     /// </summary>
     internal long DeadlineMs(long? timeToLiveMs) => PublishedMs + ExpiringWithin(timeToLiveMs).TimeToLiveMs ?? long.MaxValue;
 

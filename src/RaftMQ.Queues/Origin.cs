@@ -75,8 +75,8 @@ public sealed class Origin : IEquatable<Origin>
     internal bool IsInQuorumQueue { get; }
 
     /// <summary>
-    /// The id of the only queue that this message may be sent to, or 0. The id is set on the copy of a dead letter that is kept
-    /// because this target queue was full.
+    /// The id of the only queue that this message may be sent to; 0 if there is no such restriction. When a target queue of a
+    /// dead letter is full, the source queue keeps a copy for a retry. That copy has the id of the full target here.
     /// </summary>
     internal uint OwedTo { get; }
 
@@ -156,8 +156,9 @@ public sealed class Origin : IEquatable<Origin>
         : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, OwedTo, Rejections, true), LastExchange, _deaths);
 
     /// <summary>
-    /// Whether sending the dead letter to this queue would form a cycle: the queue has dead-lettered the message before, and no
-    /// consumer has rejected the message since. Without this check, the message would loop forever.
+    /// Whether sending the dead letter to this queue would form a cycle. That is the case if the queue has dead-lettered the
+    /// message before, and no consumer has rejected the message after that event. Without this check, the message would loop
+    /// forever.
     /// </summary>
     internal bool IsCycleTo(Utf8Text queue)
     {

@@ -135,7 +135,7 @@ public sealed class QueueEngine
 
     /// <summary>
     /// Skips an entry without executing its requests. The batch number is used up, so later batches of the run are still applied.
-    /// Only a recovery may skip, because the state then differs from the state of every node that applies the entry.
+    /// Call this method only during a recovery: a node that skips an entry has a different state from the nodes that apply it.
     /// </summary>
     public void Skip(in CommittedEntry entry)
     {
@@ -192,8 +192,8 @@ public sealed class QueueEngine
         _state.Queues.Find(queue)?.NextDeadLetterMs is { } dueMs && (dueMs == long.MaxValue || dueMs <= _state.NowMs + 1);
 
     /// <summary>
-    /// The next virtual host after <paramref name="after"/> that has <see cref="DeadLettersWithoutHeaders"/>, in round-robin
-    /// order.
+    /// Returns the id of the next virtual host in which dead letters wait for their headers (see
+    /// <see cref="DeadLettersWithoutHeaders"/>). The search begins after the id <paramref name="after"/> and wraps around.
     /// </summary>
     public uint? NextHostWithoutHeaders(uint after) => _state.Queues.NextHostWithoutHeaders(after);
 
@@ -258,14 +258,15 @@ public sealed class QueueEngine
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
     /// <summary>
-    /// The milliseconds of log time since a client last declared the queue or received from it. The value is meaningless while
-    /// the queue has consumers.
+    /// How long the queue has been unused, in milliseconds of log time. The time counts from the last declaration or receive
+    /// request. The value is meaningless while the queue has consumers.
     /// </summary>
     public long UnusedMsOf(QueueName name) => _state.NowMs - _state.Queues.Find(name)?.UsedAtMs ?? 0;
 
     /// <summary>
     /// The queues with stalled consumers, in any order, and how many messages these consumers hold. A consumer is stalled if it
-    /// has held messages since the log time <paramref name="timeMs"/> and has settled none. Apply no entry while you enumerate.
+    /// has held messages from the log time <paramref name="timeMs"/> until now without settling any. Apply no entry while you
+    /// enumerate.
     /// </summary>
     public IEnumerable<(QueueName Name, long Held)> StalledSince(long timeMs) => _state.Consumers.Unordered
         .Where(consumer => consumer.Held > 0 && consumer.ProgressAtMs <= timeMs)

@@ -69,13 +69,13 @@ public sealed record QueueSettings
     public FailureCounting CountedFailures { get; init; }
 
     /// <summary>
-    /// Whether a message that has failed half of <see cref="MaxFailures"/> times is delivered alone, so that other messages
-    /// cannot fail with it. Default true.
+    /// Whether a possible poison message is delivered alone, so that other messages cannot fail with it. This applies to a
+    /// message whose failure count has reached half of <see cref="MaxFailures"/>. Default true.
     /// </summary>
     public bool IsolatePoison { get; init; } = true;
 
     /// <summary>
-    /// Whether no other queue gets a message if this queue refuses the message because it is full. Default true.
+    /// Whether a publish is refused for all its target queues if this queue is full and refuses the message. Default true.
     /// </summary>
     public bool AllOrNone { get; init; } = true;
 

@@ -17,7 +17,8 @@ public enum QueueType : byte
 public enum FailureCounting : byte
 {
     /// <summary>
-    /// Only these count: a reported failure, a <c>basic.reject</c> with requeue, an expired lease, and a lost connection.
+    /// Only these events count as failures: a reported failure, a <c>basic.reject</c> with requeue, an expired lease, and a lost
+    /// connection.
     /// </summary>
     Failures = 0,
 

@@ -40,9 +40,9 @@ public enum SettleOutcome : byte
     Requeue = 8,
 
     /// <summary>
-    /// Ends the consumer that holds the message, like a <see cref="Cancel"/> that returns the messages. So one request ends all
-    /// consumers of a closed AMQP channel, and their messages return in order. If no consumer holds the message, this outcome
-    /// acts like <see cref="Release"/>.
+    /// Ends the consumer that holds the message, like a <see cref="Cancel"/> that returns the messages. With this outcome, one
+    /// settle request can end all consumers of a closed AMQP channel, so that their messages return in order. If no consumer
+    /// holds the message, this outcome acts like <see cref="Release"/>.
     /// </summary>
     Close = 9,
 }

@@ -16,8 +16,9 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     public bool IsDeleted { get; init; }
 
     /// <summary>
-    /// A counter that keeps pipelined publishes in order. The counter increases by one when a publish that carries the current
-    /// value as its <see cref="Entries.Request.Epoch"/> is refused for lack of space. The value may wrap.
+    /// A counter that keeps pipelined publishes in order. A publish may carry the current value as its
+    /// <see cref="Entries.Request.Epoch"/>. If such a publish is refused for lack of space, the counter increases by one, so
+    /// later publishes with the old value are refused too. The value may wrap.
     /// </summary>
     public uint Epoch { get; init; }
 }

@@ -12,7 +12,8 @@ public readonly struct Batch
 {
     /// <summary>
     /// The maximum number of batches of one run that are sent but not yet applied. When an entry is cut (stopped at its work
-    /// limit), the engine skips this many following batch numbers.
+    /// limit), the engine skips the next <c>MaxInFlight</c> batch numbers, so that no batch in flight overtakes the requests that
+    /// were not executed.
     /// </summary>
     public const int MaxInFlight = 64;
 

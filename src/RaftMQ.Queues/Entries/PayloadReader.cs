@@ -120,7 +120,7 @@ internal ref struct PayloadReader
             value |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {
-                // The tenth byte has room for one bit only.
+                // Nine bytes carry 63 bits, so the tenth byte of a 64-bit varint must be 0 or 1.
                 Require(shift < 63 || next <= 1);
                 return value;
             }

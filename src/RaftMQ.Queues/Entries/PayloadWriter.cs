@@ -23,7 +23,8 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     }
 
     /// <summary>
-    /// Returns the written bytes and empties the writer. A large, exactly full buffer is returned without a copy.
+    /// Returns the written bytes and empties the writer. If the buffer is large and completely filled, the method returns the
+    /// buffer itself instead of a copy.
     /// </summary>
     public byte[] Complete()
     {

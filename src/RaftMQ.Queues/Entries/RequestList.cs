@@ -11,8 +11,8 @@ public sealed class RequestList
     private const int InitialBytes = 4 * 1024;
 
     /// <summary>
-    /// The maximum size of a buffer that the list keeps for reuse. The size is small, because no memory limit counts the buffers
-    /// of an empty list.
+    /// The maximum size of a buffer that the list keeps for reuse, in bytes. The size is small, because a kept buffer does not
+    /// count towards any memory limit.
     /// </summary>
     private const int LargestKeptBytes = 64 * 1024;
 

@@ -14,7 +14,8 @@ internal static class Footprint
     public const int Message = 128;
 
     /// <summary>
-    /// The extra bytes for each of the first messages of a queue. They cover the partly empty pages of a short queue.
+    /// The extra bytes for each of the first <see cref="EarlyMessages"/> messages of a queue. These bytes account for the unused
+    /// space in the pages of a short queue.
     /// </summary>
     public const int EarlyMessage = 256;
 
@@ -80,9 +81,9 @@ internal static class Footprint
 }
 
 /// <summary>
-/// The purpose for which a request needs memory. The numeric value is a reserve: after the request, this many 64ths of the
-/// virtual host's memory must still be free. Publishes need the largest reserve, so they are refused first. Dead letters can then
-/// still move, and consumers can still declare their queues and subscribe.
+/// The purpose for which a request needs memory. The numeric value is the reserve that must stay free after the request, in units
+/// of 1/64 of the virtual host's memory. Publishes must leave the largest reserve, so they are refused first. While publishes are
+/// refused, dead letters can still move, and consumers can still declare their queues and subscribe.
 /// </summary>
 internal enum Growth
 {

@@ -27,8 +27,7 @@ public static class SharedLimit
     private const int Tenth = 10;
 
     /// <summary>
-    /// The maximum amount that one tenant may use. This is the amount that the other tenants leave free, minus a tenth of that
-    /// amount (rounded down).
+    /// Returns the maximum amount that one tenant may use: 90% of the amount that the other tenants leave free, rounded up.
     /// </summary>
     /// <param name="limit">The limit of all tenants together.</param>
     /// <param name="usedByOthers">The amount that all other tenants use. The amount may exceed a limit that was lowered.</param>

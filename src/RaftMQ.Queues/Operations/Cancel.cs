@@ -5,7 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Ends a subscription. The consumer gets no further message.</summary>
+/// <summary>Ends a subscription. The consumer gets no further messages.</summary>
 /// <param name="Consumer">The id of the consumer within the run of the batch.</param>
 /// <param name="ReturnHeld">Whether the consumer's messages return at once. Otherwise the consumer keeps them until they are
 /// settled.</param>

@@ -26,8 +26,9 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     public bool MustBeNew { get; init; }
 
     /// <summary>
-    /// Whether the request is refused if the queue is missing. Used when the declaration may not create a queue, for example with
-    /// invalid arguments: RabbitMQ validates arguments only when it creates the queue.
+    /// Whether the request is refused if the queue does not exist. The flag is set, for example, if the declaration has invalid
+    /// arguments. Such a declaration must not create a queue, but it may match an existing queue, because RabbitMQ validates
+    /// arguments only when it creates a queue.
     /// </summary>
     public bool MustExist { get; init; }
 

@@ -15,7 +15,10 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// <summary>Whether the request is refused if the queue has messages, in any state.</summary>
     public bool IfEmpty { get; init; }
 
-    /// <summary>Whether <see cref="IfEmpty"/> and the result leave out unacknowledged messages, as in AMQP.</summary>
+    /// <summary>
+    /// Whether unacknowledged messages are ignored, as in AMQP. If true, <see cref="IfEmpty"/> does not check them, and the
+    /// message count in the result does not include them.
+    /// </summary>
     public bool IgnoresDelivered { get; init; }
 
     /// <inheritdoc/>

@@ -18,11 +18,15 @@ public interface IOperation
     bool NeedsSpace { get; }
 
     /// <summary>
-    /// The id of the virtual host whose limits the request and its idempotency key count towards; 0 by default.
+    /// The id of the virtual host that is charged for the request: the request and its idempotency key count towards the limits
+    /// of this host. 0 by default.
     /// </summary>
     uint ChargedVirtualHost { get; }
 
-    /// <summary>The queue or routing key that <c>raftmq inspect</c> and reports of failed entries show; null for none.</summary>
+    /// <summary>
+    /// The queue name or routing key of the operation; null if it has neither. The text is shown by <c>raftmq inspect</c>, and in
+    /// the report about an entry that could not be applied.
+    /// </summary>
     string? QueueText { get; }
 
     /// <summary>
@@ -76,7 +80,8 @@ public enum Placement : byte
     Alone,
 
     /// <summary>
-    /// In a batch of a run, or alone. The first entry of a cluster sets the limits, and no run exists at that time.
+    /// The operation may be in a batch of a run, or alone in an entry without a run. The second case is needed because the first
+    /// entry of a cluster sets the limits before any run exists.
     /// </summary>
     InRunOrAlone,
 }

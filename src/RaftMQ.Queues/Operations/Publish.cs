@@ -73,7 +73,8 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     string? IOperation.QueueText => Encoding.UTF8.GetString(Content.RoutingKey.Span);
 
-    // The extra routing keys in CC and BCC may name any queue.
+    // With CC or BCC, the message can reach any queue. So the check uses no routing key, and requires the permission to publish
+    // to all queues.
     string? IOperation.MissingPermission(IRights rights) =>
         rights.MissingToPublish(VirtualHost, new(Content.Exchange), HasMoreKeys ? default : new(Content.RoutingKey));
 

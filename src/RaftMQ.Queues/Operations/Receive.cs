@@ -5,7 +5,10 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Delivers messages on request: one isolated message, or the first ready messages.</summary>
+/// <summary>
+/// Delivers the first ready messages of a queue. If the queue has an isolated message (a possible poison message), the request
+/// delivers only that message.
+/// </summary>
 /// <param name="MaxMessages">The maximum number of messages to deliver, 1 to 1,000.</param>
 /// <param name="LeaseMs">How long the messages are held, in milliseconds. With <see cref="RemoveAtDeadline"/>, 0 means as long as
 /// an idempotency key is remembered. Otherwise 0 means forever, which needs a <see cref="Consumer"/>.</param>
@@ -33,7 +36,8 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
     public uint Session { get; init; }
 
     /// <summary>
-    /// The user whose share the consumer counts towards, as a tag from <see cref="Users.User.TagOf"/>; 0 for none.
+    /// The user who owns the consumer, as a tag from <see cref="Users.User.TagOf"/>; 0 for none. The consumer counts towards this
+    /// user's share of the consumer limit.
     /// </summary>
     public ulong User { get; init; }
 

@@ -60,8 +60,8 @@ public enum PrefetchMode : byte
     Metered = 1,
 
     /// <summary>
-    /// Adds to a <see cref="Metered"/> prefetch, up to <see cref="Subscribe.MaxPrefetch"/>. A prefetch of another mode does not
-    /// change.
+    /// Increases a <see cref="Metered"/> prefetch by the given number, up to <see cref="Subscribe.MaxPrefetch"/>. Has no effect
+    /// if the consumer's prefetch is not metered.
     /// </summary>
     More = 2,
 }

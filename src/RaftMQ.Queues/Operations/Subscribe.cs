@@ -26,7 +26,8 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     public bool Exclusive { get; init; }
 
     /// <summary>
-    /// The user whose share the consumer counts towards, as a tag from <see cref="Users.User.TagOf"/>; 0 for none.
+    /// The user who owns the consumer, as a tag from <see cref="Users.User.TagOf"/>; 0 for none. The consumer counts towards this
+    /// user's share of the consumer limit.
     /// </summary>
     public ulong User { get; init; }
 

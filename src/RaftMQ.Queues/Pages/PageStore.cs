@@ -72,7 +72,8 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
             return;
         }
 
-        // A captured leaf cannot be cleared, so pooling it would keep alive the objects that its items refer to.
+        // A leaf that a capture can see must not be cleared. If its items contain references, the leaf would keep those objects
+        // alive in the pool. So such a leaf is not pooled.
         bool keepsObjects = IsShared(page) && RuntimeHelpers.IsReferenceOrContainsReferences<TValue>();
         if (keepsObjects || _freeItems + page.Keys.Length > maxFreeItems)
         {

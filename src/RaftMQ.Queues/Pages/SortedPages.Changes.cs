@@ -198,7 +198,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         target.Append(source, 0);
         if (target.Children is not null)
         {
-            // The first key of a branch is not kept up to date; the parent has the right key.
+            // The first separator key of a branch is not kept up to date, so copy the correct separator from the parent.
             target.Keys[first] = branch.Keys[left + 1];
         }
 

@@ -22,8 +22,8 @@ internal sealed class NameRegex
     private readonly RegexState[] _states;
 
     /// <summary>
-    /// The entry state and direction of each program. There is one program for each lookaround, innermost first. The last program
-    /// is the whole pattern.
+    /// The entry state and direction of each program. A program is a part of the automaton that runs separately. There is one
+    /// program for each lookaround, innermost first. The last program is the whole pattern.
     /// </summary>
     private readonly (int Entry, bool IsForward)[] _programs;
 

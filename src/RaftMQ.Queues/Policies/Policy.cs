@@ -7,11 +7,15 @@ namespace RaftMQ.Queues;
 /// <summary>Where a policy comes from. The numbers are part of the log format.</summary>
 public enum PolicyKind : byte
 {
-    /// <summary>From <c>/v1</c>. In the pattern, <c>*</c> matches any bytes. The settings only replace defaults.</summary>
+    /// <summary>
+    /// A policy that was created through <c>/v1</c>. In its pattern, <c>*</c> matches any bytes. The policy sets only values that
+    /// the queue does not set itself.
+    /// </summary>
     Native = 0,
 
     /// <summary>
-    /// From the management API. The pattern is a regular expression. Values merge with arguments as in RabbitMQ.
+    /// A policy that was created through the management API. Its pattern is a regular expression. Its values are merged with the
+    /// arguments of a queue as in RabbitMQ.
     /// </summary>
     RabbitMq = 1,
 
@@ -45,8 +49,9 @@ public enum PolicyScope : byte
 }
 
 /// <summary>
-/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the highest priority wins, and
-/// among equal priorities the first name. The constructor makes a policy of <see cref="PolicyKind.Native"/>.
+/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the policy with the highest
+/// priority wins. Among equal priorities, the policy whose name sorts first wins. The constructor creates a policy of
+/// <see cref="PolicyKind.Native"/>.
 /// </summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Name">The name, which is unique among the policies, or among the operator policies, of the virtual host.</param>
@@ -240,7 +245,8 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             return first < 0 && name.SequenceEqual(pattern);
         }
 
-        // Match each part between two stars as early as possible. That leaves the most room, so no backtracking is needed.
+        // Match each part between two stars at its earliest position in the name. This leaves the longest rest of the name for
+        // the later parts, so no backtracking is needed.
         name = name[first..^(pattern.Length - last - 1)];
         ReadOnlySpan<byte> middle = pattern[first..last];
         foreach (Range range in middle.Split((byte)'*'))

@@ -125,8 +125,8 @@ public enum Refusal : byte
     VirtualHostBeingDeleted,
 
     /// <summary>
-    /// The publish carries an outdated epoch, so an earlier publish may have been refused for lack of space. See
-    /// <see cref="Entries.Request.Epoch"/>.
+    /// The publish carries an outdated epoch. An earlier publish may have been refused for lack of space, and this publish must
+    /// not overtake it. See <see cref="Entries.Request.Epoch"/>.
     /// </summary>
     StaleEpoch,
 }

@@ -26,8 +26,8 @@ public readonly record struct RequestResult
 
     /// <summary>
     /// Whether the request changed nothing because it had been executed before. This is the case if its idempotency key is known,
-    /// or if all target queues of a publish know its deduplication id. The result then has those parts of the first result that
-    /// the engine has stored.
+    /// or if all target queues of a publish know its deduplication id. The result of a duplicate repeats the original result, as
+    /// far as the engine has stored that result.
     /// </summary>
     public bool IsDuplicate { get; init; }
 
@@ -38,8 +38,8 @@ public readonly record struct RequestResult
     public Resource Resource { get; init; }
 
     /// <summary>
-    /// With <see cref="Refusal.LimitReached"/>: whose limit was reached. For a share, <see cref="Limit"/> is the limit of the
-    /// cluster.
+    /// With <see cref="Refusal.LimitReached"/>: whose limit was reached. If a virtual host or a user has used up its share of a
+    /// limit, <see cref="Limit"/> is the limit of the whole cluster.
     /// </summary>
     public LimitScope Scope { get; init; }
 
@@ -49,8 +49,8 @@ public readonly record struct RequestResult
     public bool LacksSpace => Refusal == Refusal.LimitReached && ResourceRow.Of(Resource).IsSpace;
 
     /// <summary>
-    /// The name of a queue that had no space for the message. Without a refusal, other queues have stored the message; see
-    /// <see cref="Operations.Publish.MayBePartial"/>.
+    /// The name of a queue that had no space for the message. If the publish was not refused, the other target queues have stored
+    /// the message; see <see cref="Operations.Publish.MayBePartial"/>.
     /// </summary>
     public string? FullQueue { get; init; }
 

@@ -73,7 +73,8 @@ internal sealed class TopicBindings : IBindingIndex
                     Reach(node, next);
                 }
 
-                // A key from CC may be longer than any binding. Hashing such a word for each node would take long.
+                // Skip the lookup for a word of more than 255 bytes, which can come from the header CC. No binding has such a
+                // word, and hashing it for each node would be slow.
                 if (word.Bytes.Length <= byte.MaxValue && _children.TryGetValue((node, word), out Node? child))
                 {
                     Reach(child, next);

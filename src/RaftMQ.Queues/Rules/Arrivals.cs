@@ -26,8 +26,8 @@ internal sealed class Arrivals(RequestScope scope)
         if (holder == 0 && queue.Settings is { Type: QueueType.Classic, TimeToLiveMs: 0, DeadLetters: null }
             && queue.Consumers.Next(queue, idle: false) == 0)
         {
-            // The time to live is 0 and no consumer is free, so the message expires without being stored. If it were stored, it
-            // could evict an older message that arrived before this time to live was set.
+            // The time to live is 0 and no consumer is free, so the message expires without being stored. Storing the message
+            // could push the queue over its length limit, and evict an older message that has a longer time to live.
             queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
             return;
         }

@@ -68,8 +68,8 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         if (queue.Messages.Ready > 0 && queue.Consumers.Next(queue, idle: false) is not 0 and var free)
         {
-            // In a classic queue, a returned message is checked against the length limits before it is delivered again. A new
-            // message is checked only if no consumer is free.
+            // A classic queue that is over its length limit evicts a message before it redelivers a returned message. A new
+            // message goes to a free consumer without this check.
             queue.TryGetHead(out StoredMessage ready);
             if (ready.Message.IsRedelivered && queue is { Settings.Type: QueueType.Classic, IsOverfull: true })
             {

@@ -17,7 +17,9 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
 
     private readonly List<Queue> _targets = [];
 
-    /// <summary>The full target queues. The source queue keeps a copy of the dead letter for each, to retry later.</summary>
+    /// <summary>
+    /// The target queues that are full. For each full target, the source queue keeps a copy of the dead letter and retries later.
+    /// </summary>
     private readonly List<Queue> _owed = [];
 
     // The inputs from which the cached origin was computed. Many messages of a queue often become dead letters together, and can
@@ -113,8 +115,8 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             return DeadLetterOutcome.Refused;
         }
 
-        // The source queue keeps one copy for each full target, and the origin of that copy has the target's id. The space check
-        // assumes the id with the longest encoding.
+        // The source queue keeps one copy for each full target, and the origin of that copy contains the target's id. To get an
+        // upper bound for the memory, the space check uses the id with the longest encoding.
         int accepting = _targets.Count;
         _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
         Origin largest = _owed.Count == 0 ? origin : origin.WithOwedTo(uint.MaxValue);

@@ -94,16 +94,17 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             : new RequestResult { Refusal = Refusal.NoSuchPolicy };
 
     /// <summary>
-    /// Replaces, adds or removes a policy. First finds the queues and exchanges that get another policy, and changes nothing if
-    /// the search takes too much work. A pattern is tried only if it can change the policy of a queue or exchange.
+    /// Replaces, adds or removes a policy. The method first searches for the queues and exchanges whose policy would change. If
+    /// this search exceeds the work limit, the request is refused and nothing changes. The search matches a name against a
+    /// pattern only if the match could change the policy of that queue or exchange.
     /// </summary>
     private RequestResult Replace(Policy? former, Policy? policy)
     {
         uint host = (policy ?? former)!.VirtualHost;
         Policy[] next = state.Policies.After(host, former, policy);
 
-        // A later declaration is never refused for too much work. So check now that matching any name against all patterns stays
-        // within the work limit.
+        // Each later declaration matches its name against all patterns, and is never refused for too much work. So check here
+        // that this matching stays within the work limit for any name.
         if (policy is not null && state.CheckWork(next.Sum(each => (long)each.MaxWorkToMatch)) is { Refusal: > 0 } tooCostly)
         {
             return tooCostly;

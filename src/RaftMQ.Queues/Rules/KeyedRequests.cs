@@ -47,8 +47,8 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     }
 
     /// <summary>
-    /// Stores the key and the result of an executed request. The caller must have called <see cref="TryRespond"/> for this
-    /// request last.
+    /// Stores the key and the result of an executed request. The most recent call of <see cref="TryRespond"/> must have been for
+    /// this request.
     /// </summary>
     public void Remember(in Request request, in RequestResult result)
     {
@@ -123,8 +123,8 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
     }
 
     /// <summary>
-    /// Rebuilds the result of a repeated transaction. Only the first message id is stored. The other ids follow from the first,
-    /// because the repeated request has the same bytes.
+    /// Rebuilds the result of a repeated transaction. Only the first message id is stored. The other ids are computed from the
+    /// first id: an id is a location in the log entry, and the repeated request has the same bytes as the original.
     /// </summary>
     private RequestResult RepeatTransaction(in Transaction transaction, MessageId firstId)
     {

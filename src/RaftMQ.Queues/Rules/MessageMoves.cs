@@ -96,8 +96,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Returns a detached message to its position. A message that has failed often is isolated, so that other messages cannot
-    /// fail with it.
+    /// Returns a detached message to its position. A message that has failed often is isolated: it will be delivered alone, so
+    /// that other messages cannot fail with it.
     /// </summary>
     public void Return(Queue queue, ulong position, in Message message)
     {
@@ -232,7 +232,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         DeadLetterOutcome? outcome =
             queue.Settings.DeadLetters is null ? null : deadLetters.Send(queue, position, message, properties);
 
-        // The counters are read after sending, because the queue may be its own dead-letter target.
+        // Read the counters only after sending. Sending changes them if the queue is its own dead-letter target.
         QueueCounters counters = queue.Counters;
         switch (outcome)
         {

@@ -19,7 +19,8 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     private KeyResult? _first;
 
     /// <summary>
-    /// The refusal from the first full target queue. The refusal is kept for the result when other queues still get the message.
+    /// The refusal from the first full target queue. If other queues still get the message, the result uses this refusal to name
+    /// the full queue.
     /// </summary>
     private RequestResult _full;
 

@@ -70,7 +70,8 @@ internal sealed class Purging(
             && TrySendBack(queue, stored);
         }
 
-        // Leave the message parked if the queue is full. The message would return to its old position, and be evicted at once.
+        // Leave the message parked if the queue is full. Otherwise the message would return to its old position, and the queue
+        // would evict it at once.
         if (treatment == Treatment.Redrive && !queue.Rejects && !Space.HasSpaceFor(queue, stored.Message))
         {
             return false;

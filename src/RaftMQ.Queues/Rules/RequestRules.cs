@@ -84,7 +84,7 @@ internal sealed class RequestRules
         int listed = _scope.Results.Deliveries.Count + _scope.Results.Settled.Count;
         if (hasKey && _keys.TryRespond(request, out RequestResult known))
         {
-            // A repeated request costs only the listing of its messages.
+            // A duplicate request is not executed. Count work only for the deliveries and settle results that it repeats.
             _scope.Work += (_scope.Results.Deliveries.Count + _scope.Results.Settled.Count - listed) * Work.Message;
             return known;
         }

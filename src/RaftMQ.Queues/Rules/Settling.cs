@@ -34,8 +34,8 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
             return SettleResult.Gone;
         }
 
-        // If the lease has expired, the message has already returned to the queue. Then only Accept, Reject and Discard are still
-        // allowed.
+        // If the lease has expired, the message has already returned to the queue. For such a message, only Accept, Reject and
+        // Discard are still allowed.
         bool isLate = Holder.IsQueue(stored.Holder)
             && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate

@@ -4,8 +4,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Checks whether queues and the cluster have space for a message. A transaction first plans the messages that it adds and
-/// removes, and the checks include that plan.
+/// Checks whether queues and the cluster have space for a message. A transaction first records the messages that it will add and
+/// remove (the plan). The checks count the planned changes as if they were already made.
 /// </summary>
 internal sealed class Space(EngineState state)
 {
@@ -108,9 +108,9 @@ internal sealed class Space(EngineState state)
     public void EndReservation() => _plannedMemory = default;
 
     /// <summary>
-    /// Checks the memory for moving a message to other queues. If the only target queue has no message for consumers, the move
-    /// may use the next memory reserve (<see cref="Growth.Definition"/>). Otherwise all messages that circle between a work queue
-    /// and its retry queue could wait for memory, and no consumer would get a message to free memory.
+    /// Checks the memory for moving a message to other queues. If there is only one target queue and it has no message for its
+    /// consumers, the move may use more of the memory reserve (<see cref="Growth.Definition"/>). This prevents a deadlock: all
+    /// messages could wait in a retry queue for memory, while no consumer of the work queue gets a message and frees memory.
     /// </summary>
     private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin)
     {

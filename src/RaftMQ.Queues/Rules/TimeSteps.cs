@@ -31,8 +31,8 @@ internal sealed class TimeSteps(
         int half = state.Limits.WorkPerAdvance / 2;
         for (int i = 0; i < Math.Min(hosts.Length, half); i++)
         {
-            // One dead letter may cost more than the share of its virtual host, and leave nothing for the last hosts in the list.
-            // So the host that comes first changes with the log time.
+            // One dead letter may cost more than the share of its virtual host, and leave no budget for the last hosts in the
+            // list. To be fair to all hosts, use the log time to rotate which host comes first.
             bool isSpent = i > 0 && scope.Work >= state.Limits.MaxWorkPerEntry;
             scope.AllowDeadLetters(isSpent ? 0 : Math.Max(1, state.Limits.DeadLetterWork / hosts.Length));
             run(hosts[(state.NowMs + i) % hosts.Length], Math.Max(1, half / hosts.Length));
@@ -119,8 +119,8 @@ internal sealed class TimeSteps(
         Message message = held.Message;
         if (held.Holder == Holder.Isolated && queue.Consumers.Subscribed == 0)
         {
-            // The queue has no subscribed consumer, so the message can stay isolated. A receive request still gets the message,
-            // because it gets isolated messages first and alone.
+            // The queue has no subscribed consumer, so the message can stay isolated (marked to be delivered alone). The message
+            // is not stuck, because a receive request gets isolated messages before ready messages.
             queue.Messages.AddHeld(held.Position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
         }
         else if (held.Holder == Holder.Isolated)

@@ -91,7 +91,7 @@ public static class EffectiveSettings
         bool isInPolicy = policy?.Settings.TryGet(row.Setting, out ofPolicy) == true;
         bool isInOperator = operatorPolicy?.Settings.TryGet(row.Setting, out ofOperator) == true;
 
-        // A policy of /v1 only replaces defaults.
+        // A policy of /v1 does not override a value that the queue sets itself.
         isInPolicy &= !isOwn || policy?.Kind != PolicyKind.Native;
         if (row.IsLimit)
         {

@@ -203,9 +203,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     public override string ToString() => $"{Type}: {Own}";
 
     /// <summary>
-    /// Returns this declaration with the changes of a <see cref="ChangeQueue"/>. If the arguments and defaults already give a new
-    /// value, the earlier change of that setting is removed, so a change can be undone. If a new value is already in effect, the
-    /// value is not stored, because it may come from a policy.
+    /// Returns this declaration with the changes of a <see cref="ChangeQueue"/>. A new value is not stored in two cases. If the
+    /// value equals what the arguments and defaults give, the earlier change of that setting is removed instead. If the value is
+    /// already in effect, nothing changes, so that a value from a policy does not become the queue's own value.
     /// </summary>
     internal QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
     {
@@ -218,7 +218,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             SettingChanges change = changes.Where(each => each == setting);
             QueueDeclaration without = Having(next.Changes.Where(each => each != setting));
 
-            // The overflow mode decides whether messages are lost, so it overrides a policy even if it equals the default.
+            // If a policy sets another overflow mode, store the new mode even if it equals the default. The client's choice must
+            // win, because the overflow mode decides whether messages are lost.
             bool isUndone = Has(without.Settings)
                 && (setting != QueueSetting.Overflow || Has(EffectiveSettings.Of(without, policy, operatorPolicy)));
             next = isUndone ? without

@@ -168,9 +168,10 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     };
 
     /// <summary>
-    /// The values of <c>delivery-limit</c>. RabbitMQ's limit counts the allowed returns. The setting also counts the final
-    /// failure, so it is higher by one. RabbitMQ does not validate the argument: a negative or non-numeric value means no limit.
-    /// A value that is too high for the failure counter also means no limit.
+    /// The values of <c>delivery-limit</c>. RabbitMQ's limit is the number of times that a message may return.
+    /// <see cref="QueueSettings.MaxFailures"/> also counts the final failure, so it is higher by one. RabbitMQ does not validate
+    /// the argument: a negative or non-numeric value means no limit. A value that is too high for the failure counter also means
+    /// no limit.
     /// </summary>
     internal static readonly KeyValues DeliveryLimit = new(
         "a whole number, negative for no limit",

@@ -30,7 +30,8 @@ internal struct MessageDifference
         writer.Number(message.FailuresAndFlags);
         writer.Number(message.TimeToLiveMs + 1 ?? 0);
 
-        // Most messages have no priority, and as many bytes before the body as the previous message. One bit marks this case.
+        // Most messages have no priority, and their head (the bytes before the body) is as long as the head of the previous
+        // message. One bit marks this case, and the priority and the head length are not written.
         long head = HeadLengthOf(message) - HeadLengthOf(_message);
         int priorities = (message.Priority << PriorityBits) | Position.PriorityOf(position);
         bool isPlain = head == 0 && priorities == 0;

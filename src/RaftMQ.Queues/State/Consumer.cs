@@ -27,7 +27,10 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsExclusive => isExclusive;
 
-    /// <summary>The user whose share the consumer counts towards (<see cref="Users.User.TagOf"/>); 0 for no user.</summary>
+    /// <summary>
+    /// The user who owns the consumer, as a tag from <see cref="Users.User.TagOf"/>; 0 for none. The consumer counts towards this
+    /// user's share of the consumer limit.
+    /// </summary>
     public ulong User { get; init; }
 
     /// <summary>
@@ -74,7 +77,9 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsSubscribed => !IsCancelled && Ending == ConsumerEnding.None;
 
-    /// <summary>Whether the consumer can get a message. The rule for a single active consumer is checked elsewhere.</summary>
+    /// <summary>
+    /// Whether the consumer can get a message. The property ignores whether the queue has a single active consumer.
+    /// </summary>
     public bool IsFree => IsSubscribed && (IsMetered ? 0 : Held) < Prefetch && !HoldsAlone;
 
     private ulong Descending => (ulong)priority ^ long.MaxValue;

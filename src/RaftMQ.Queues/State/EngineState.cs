@@ -118,7 +118,8 @@ internal sealed class EngineState
             : CheckMemory(host, bytes, Growth.Definition);
 
     /// <summary>
-    /// Checks that a virtual host may use more memory and still has the reserve that <see cref="Growth"/> demands.
+    /// Checks that a virtual host may use more memory. The reserve that <see cref="Growth"/> defines must stay free in addition
+    /// to the requested bytes.
     /// </summary>
     public RequestResult CheckMemory(VirtualHostState host, long bytes, Growth growth)
     {
@@ -127,9 +128,9 @@ internal sealed class EngineState
     }
 
     /// <summary>
-    /// Checks the memory for a new consumer or idempotency key. Clients need both to consume messages, which frees memory. So a
-    /// virtual host may have a few consumers and keys even when it is above its share. The cluster may also have a few when it is
-    /// above a limit that was lowered.
+    /// Checks the memory for a new consumer or idempotency key. Clients need consumers and keys to consume messages, and
+    /// consuming frees memory. So a few consumers and keys are allowed even if the virtual host is above its share, or if the
+    /// cluster is above a limit that was lowered.
     /// </summary>
     /// <param name="resource">Consumers or keys.</param>
     /// <param name="bytesOfEach">The <see cref="Footprint"/> of one consumer or key.</param>

@@ -1,6 +1,8 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>Hash seeds for collections and records, so that equal items in two places do not cancel out.</summary>
+/// <summary>
+/// Hash seeds for collections and records. With different seeds, the same item has a different hash in each collection.
+/// </summary>
 internal static class Identity
 {
     public const int Ready = 1;

@@ -15,9 +15,9 @@ internal readonly record struct KeyResult(ulong Value, uint SmallValue)
         new(published.Id.Entry | ((ulong)Math.Min(published.QueueCount, ushort.MaxValue) << EntryBits), published.Id.Offset);
 
     /// <summary>
-    /// Packs the result of a request other than a publish, receive request or transaction. An incomplete purge or redrive stores
-    /// its sequence number bound instead of its message count, because there is no space for both. With the bound, a retry can
-    /// finish the work without touching newer messages.
+    /// Packs the result of a request other than a publish, receive request or transaction. For an incomplete purge or redrive,
+    /// there is no space for both the message count and <see cref="Purged.ContinueBelow"/>, so only <c>ContinueBelow</c> is
+    /// stored. A retry needs that value to finish the work without touching newer messages.
     /// </summary>
     public static KeyResult OfOther(in RequestResult result) => result is { Kind: ResultKind.Purged, Purged.IsComplete: false }
         ? new(result.Purged.ContinueBelow, result.Purged.QueueId)

@@ -55,9 +55,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public Consumer? Active { get; set; }
 
     /// <summary>
-    /// The log time until which an auto-delete queue is kept even if its consumers end with their node's run, in milliseconds.
-    /// The queue is kept because a client has declared it again, and may be about to subscribe. 0 if nobody has declared the
-    /// queue since the last subscription.
+    /// The log time until which an auto-delete queue is protected from deletion, in milliseconds. The protection applies only if
+    /// the queue loses its consumers because their node's run ends. The time is set when a client declares the existing queue,
+    /// because that client may be about to subscribe. 0 if there was no declaration after the last subscription.
     /// </summary>
     public long KeptUntilMs { get; set; }
 
@@ -68,8 +68,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public long UsedAtMs { get; set; }
 
     /// <summary>
-    /// The log time at which the waiting dead letters are retried, in milliseconds. 0 means when the queue is served, and
-    /// <see cref="long.MaxValue"/> means when their headers arrive.
+    /// The log time at which the waiting dead letters are retried, in milliseconds. With 0, they are retried the next time the
+    /// queue is served. With <see cref="long.MaxValue"/>, they are retried when their headers arrive.
     /// </summary>
     public long DeadLettersDueMs { get; set; }
 
@@ -137,7 +137,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
             (count, bytes) = (count + Messages.Isolated, bytes + Messages.BodyBytesOf(Holder.Isolated));
             if (!Rejects)
             {
-                // Delayed messages and dead letters can cause a publish to be refused, but they never evict ready messages.
+                // This queue evicts messages when it is full. Do not count delayed messages and dead letters here, because they
+                // must never cause the eviction of ready messages.
                 return (count, bytes);
             }
 
@@ -171,12 +172,15 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>Whether a new dead letter must wait behind other dead letters.</summary>
     public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
 
-    /// <summary><see cref="DeadLettersDueMs"/>, or null if no waiting dead letter may be tried.</summary>
+    /// <summary>
+    /// The log time of the next attempt to send a waiting dead letter. Null if no dead letter waits, or if
+    /// <see cref="MaxRetried"/> dead letters are already being retried.
+    /// </summary>
     public long? NextDeadLetterMs => Messages.DeadLetters > 0 && Messages.Retried < MaxRetried ? DeadLettersDueMs : null;
 
     /// <summary>
-    /// The queue's time to live that is checked against stored messages. Null for classic and quorum queues, because they copy
-    /// their time to live into each message when it arrives.
+    /// The time to live that the queue applies to its stored messages, in milliseconds. Null for classic and quorum queues,
+    /// because they copy their time to live into each message when the message arrives.
     /// </summary>
     public long? StoredTimeToLiveMs => IsNative ? Settings.TimeToLiveMs : null;
 
@@ -201,7 +205,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>
     /// Finds the head: the ready message that leaves next. The head is the first ready message, except in a quorum queue. A
     /// quorum queue prefers returned messages to new messages. Among new messages, every third turn goes to the first message of
-    /// normal priority, if that message is older.
+    /// normal priority, if that message is older than the first message of high priority.
     /// </summary>
     public bool TryGetHead(out StoredMessage head)
     {

@@ -28,7 +28,10 @@ internal sealed class QueueMessages
     /// </summary>
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
-    /// <summary>The bytes of delayed and isolated messages.</summary>
+    /// <summary>
+    /// The total size of the delayed and isolated messages, in bytes. The queue itself holds these messages, but they count
+    /// towards <see cref="WaitingBytes"/>. An isolated message is a possible poison message that waits to be delivered alone.
+    /// </summary>
     private long _waitingHeldBytes;
 
     /// <summary>

@@ -45,8 +45,9 @@ internal sealed class QueueTable(EngineMemory memory)
     public Queue? Find(uint id) => _byId.GetValueOrDefault(id);
 
     /// <summary>
-    /// Deleted queues that still have messages or bindings, by id. Shared bodies and bindings are released one by one, which
-    /// would take too long for one request. Until they are released, they count towards the usage of their virtual host.
+    /// Deleted queues that still have messages or bindings, sorted by id. Their shared bodies and bindings must be released one
+    /// by one, which would take too long for one request. Until the cleanup is complete, these messages and bindings count
+    /// towards the usage of their virtual host.
     /// </summary>
     public IReadOnlyCollection<Queue> Remains => _remains.Values;
 

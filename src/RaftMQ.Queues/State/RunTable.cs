@@ -32,7 +32,10 @@ internal sealed class RunTable
         }
     }
 
-    /// <summary>Advances the last batch number of a live run, if <paramref name="batch"/> is the next number.</summary>
+    /// <summary>
+    /// Records <paramref name="batch"/> as the last batch of a run. Returns false if the run is not live, or if the batch number
+    /// is not the next in sequence.
+    /// </summary>
     public bool TryAdvance(uint id, ulong batch)
     {
         int index = IndexOf(id);
@@ -47,7 +50,7 @@ internal sealed class RunTable
 
     private int IndexOf(uint id)
     {
-        // A loop without a delegate, because this method is called for each batch.
+        // Use a plain loop to avoid allocating a delegate, because this method is called for each batch.
         for (int i = 0; i < _runs.Count; i++)
         {
             if (_runs[i].Id == id)

@@ -3,7 +3,8 @@ using RaftMQ.Queues.Pages;
 namespace RaftMQ.Queues.State;
 
 /// <summary>
-/// How many messages refer to each body that was routed to several queues (<see cref="Message.IsShared"/>); derived.
+/// The reference counts of the bodies that were routed to several queues (<see cref="Message.IsShared"/>). The counts are derived
+/// from the messages.
 /// </summary>
 internal sealed class SharedBodies(PageStore<Pair, SharedBodies.Copies> store)
 {

@@ -232,13 +232,16 @@ internal sealed class Topology(EngineMemory memory)
 
     private static bool IsUnused(Exchange exchange) => exchange.Settings.AutoDelete && exchange.Outgoing.Count == 0;
 
-    /// <summary>The bindings sorted by id; null if they exceed the budget and must stay as dead bindings.</summary>
+    /// <summary>
+    /// Returns the bindings to remove, sorted by id. Returns null if they are too many for one request. The bindings then stay
+    /// without routing anything, until later entries remove them.
+    /// </summary>
     private Binding[]? AllOrNone(IEnumerable<Binding> bindings)
     {
         long bytes = _removedBytes;
         if (bindings.Any(binding => (bytes += binding.MemoryBytes) > RemovalBudgetBytes))
         {
-            // Invalidate the route cache, because cached routes may use the dead bindings.
+            // The bindings stay in memory but must no longer route messages, so invalidate the route cache.
             Version++;
             return null;
         }

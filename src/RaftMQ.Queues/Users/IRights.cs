@@ -7,9 +7,9 @@ namespace RaftMQ.Queues.Users;
 public interface IRights
 {
     /// <summary>
-    /// Whether the write permission for a queue is enough to publish to the queue by its name. This is true for users of
-    /// <c>/v1</c>. Otherwise they would need the permission for the default exchange, which allows publishing to all queues.
-    /// Users of the management API do need that permission, as in RabbitMQ.
+    /// Whether the write permission for a queue is enough to publish to the queue by its name. If false, the user needs the
+    /// permission for the default exchange, which allows publishing to all queues. True for users of <c>/v1</c>. False for users
+    /// of the management API, as in RabbitMQ.
     /// </summary>
     bool MayPublishWithQueuePermission { get; }
 

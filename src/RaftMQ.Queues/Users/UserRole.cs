@@ -12,7 +12,7 @@ public enum UserRole : byte
     /// <summary>Sees the cluster and all virtual hosts, but no message.</summary>
     Monitor = 1,
 
-    /// <summary>May change the leader, the limits and the policies, remove members, and close connections.</summary>
+    /// <summary>May transfer the leadership, change limits and policies, remove members, and close connections.</summary>
     Operator = 2,
 
     /// <summary>May do everything.</summary>
