@@ -76,6 +76,22 @@ public sealed class AllowedDifferenceTests
         "1 basic.get-ok body=m1").ShouldBe(row);
 
     [Theory]
+    [InlineData("headers={x-last-death-queue=source}", "a transaction")]
+    [InlineData("", null)]
+    public void A_full_queue_may_drop_the_dead_letter_of_a_commit_first(string headers, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q arguments={x-max-length=2}
+        1 basic.nack multiple
+        1 basic.publish routing-key=q body=m2
+        1 basic.publish routing-key=q body=m3
+        1 tx.commit
+        4 basic.consume queue=q consumer-tag=c
+          4 basic.deliver body=m3 consumer-tag=c
+          4 basic.deliver body=m1 consumer-tag=c {{headers}}
+        """,
+        "4 basic.deliver body=m2 consumer-tag=c", "4 basic.deliver body=m3 consumer-tag=c").ShouldBe(row);
+
+    [Theory]
     [InlineData("m1", "messages that move at the same time")]
     [InlineData("m2", null)]
     public void A_dead_letter_may_lack_the_redelivered_flag_only_if_no_client_has_seen_it(string body, string? row) => RowOf(
@@ -89,9 +105,10 @@ public sealed class AllowedDifferenceTests
         """,
         $"1 basic.get-ok body={body} headers={{x-last-death-queue=p}}").ShouldBe(row);
 
-    private static string? RowOf(string recording, string actual)
+    private static string? RowOf(string recording, params string[] actual)
     {
         var theirs = Recording.Parse($"program example\n{recording}");
-        return AllowedDifference.Explaining(new Difference(theirs, theirs.Steps.Count - 1, [Method.Parse(actual)]))?.Name;
+        var difference = new Difference(theirs, theirs.Steps.Count - 1, [.. actual.Select(line => Method.Parse(line))]);
+        return AllowedDifference.Explaining(difference)?.Name;
     }
 }

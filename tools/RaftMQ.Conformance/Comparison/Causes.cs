@@ -101,8 +101,9 @@ internal static class Causes
         return Conserves(difference, history) && (IsSeveral(last)
             ? givesUp || last.Exists(step => step.Name is "basic.nack" or "basic.reject" || step.Fields.ContainsKey("priority"))
             : givesUp && history.Commits.Any(IsSeveral)
-                && (difference.IsInDeadLetters
-                    || (difference.FirstOtherDelivery is not null && history.Queues.Any(history.RanksAndGivesUp))));
+                && difference.FirstOtherDelivery is not null
+                && (difference.IsInDeadLetters || history.Queues.Any(history.RanksAndGivesUp)
+                    || difference.Missing.Concat(difference.Extra).Any(seen => seen.LastDeathQueue != "")));
 
         static bool IsSeveral(List<Method> steps) =>
             steps.Exists(step => step.Name == "basic.publish" && (steps.Count > 1 || step.Fields.Integer("copies") > 1));
