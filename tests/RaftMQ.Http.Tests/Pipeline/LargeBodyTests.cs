@@ -12,7 +12,7 @@ public sealed class LargeBodyTests
 {
     private const int MaxBytes = 300_000;
 
-    private readonly RequestReader _reader = new(maxLargeBytes: 500_000, patience: TimeSpan.MaxValue);
+    private readonly RequestReader _reader = new(maxLargeBytes: 500_000, timeout: TimeSpan.MaxValue);
 
     [Fact]
     public async Task A_body_beyond_the_budget_is_refused_until_memory_is_released()
