@@ -84,7 +84,8 @@ public sealed class PeerProgress
     public bool IsReplicating => Mode == PeerMode.Replicate;
 
     /// <summary>
-    /// The snapshot that is being sent. Null if the mode is not <see cref="PeerMode.Snapshot"/> or if the server is unreachable.
+    /// The snapshot transfer in progress; null if there is none. A transfer starts only in <see cref="PeerMode.Snapshot"/>, and
+    /// only if the server responds.
     /// </summary>
     public SnapshotTransfer? Transfer { get; internal set; }
 

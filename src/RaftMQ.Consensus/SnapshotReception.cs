@@ -3,8 +3,9 @@ using RaftMQ.Consensus.Messages;
 namespace RaftMQ.Consensus;
 
 /// <summary>
-/// The state of a snapshot transfer on the follower (§7). The leader, the term and the snapshot identify the transfer. Pieces of
-/// other transfers and pieces with an unexpected offset are ignored.
+/// The state of a snapshot transfer on the follower (§7). The leader, the term and the snapshot identify the transfer. A piece at
+/// offset 0 can start a new transfer or restart this transfer. Any other piece is stored only if it belongs to this transfer and
+/// has the expected offset.
 /// </summary>
 internal sealed class SnapshotReception
 {

@@ -409,7 +409,7 @@ public sealed class QueueReplica
         // HasWork.
         _requests.ServeReads();
 
-        // 7. Report what has changed. The monitor runs before the link targets, which must know whether this node was removed.
+        // 7. Report what has changed. Update the monitor first: the update of the links asks it whether this node was removed.
         HasWork |= _monitor.Update() || _sender.HasWork;
         _version.Report();
         if (_links.Targets.Update())

@@ -76,8 +76,11 @@ public sealed partial class BrokerSession
         QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null) =>
         await Caller.SubmitAsync(FromConnection(request), consumer, cancellation);
 
-    /// <summary>Requires a role, and audits work that is not an operation of the queue engine.</summary>
-    /// <param name="work">Returns the outcome: <see cref="Done"/>, or the token of a <see cref="Reason"/>.</param>
+    /// <summary>
+    /// Checks the role, executes an action, and writes its outcome to the audit log. For actions that do not go through the queue
+    /// engine.
+    /// </summary>
+    /// <param name="work">Returns the outcome: <see cref="Done"/>, or the error code of a <see cref="Reason"/>.</param>
     private async Task AuditAsync(UserRole role, Func<Task<string>> work)
     {
         await Caller.RequireAsync(role, Aborted);

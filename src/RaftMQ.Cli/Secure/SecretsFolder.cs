@@ -40,7 +40,10 @@ internal sealed class SecretsFolder(string path)
 
     public string ClientFolder(string user) => Path.Combine(path, Clients, user);
 
-    /// <summary>Reads the authority. The certificate that matches the key is the signer.</summary>
+    /// <summary>
+    /// Reads the certificate authority. Its file may contain several certificates. The certificate that matches the authority's
+    /// private key is used for signing.
+    /// </summary>
     /// <exception cref="TlsFolderException">The authority cannot be read.</exception>
     public CertificateAuthority ReadAuthority()
     {

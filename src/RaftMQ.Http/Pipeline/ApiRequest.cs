@@ -63,7 +63,7 @@ internal sealed class ApiRequest : IClientConnection
             headers[HeaderNames.Index] = index.ToString(CultureInfo.InvariantCulture);
         }
 
-        // Remove the charset that TypedResults adds. JSON has no such parameter (RFC 8259, section 11).
+        // Forbid caching of a typed response, and remove its charset: JSON has no such parameter (RFC 8259, section 11).
         if (headers.ContentType == "application/json; charset=utf-8" && headers.CacheControl.Count == 0)
         {
             (headers.ContentType, headers.CacheControl) = (MediaType.Json, "no-store");

@@ -31,7 +31,7 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// <summary>Whether the binding is removed instead of added.</summary>
     public bool Removes { get; init; }
 
-    /// <summary>The id of the requesting session within the run of the batch; 0 for none.</summary>
+    /// <summary>The id of the requesting session within the sender's run; 0 for none.</summary>
     public uint Session { get; init; }
 
     /// <summary>The number of words in the routing key plus the number of arguments. Each part takes extra memory.</summary>

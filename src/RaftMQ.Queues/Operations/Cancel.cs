@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Ends a subscription. The consumer gets no further messages.</summary>
-/// <param name="Consumer">The id of the consumer within the run of the batch.</param>
+/// <param name="Consumer">The id of the consumer within the sender's run.</param>
 /// <param name="ReturnHeld">Whether the consumer's messages return at once. Otherwise the consumer keeps them until they are
 /// settled.</param>
 public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperation<Cancel>

@@ -10,7 +10,7 @@ namespace RaftMQ.Queues.Operations;
 /// Changes settings of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest messages.
 /// A change that names no setting only marks the queue as used, which delays its expiry.
 /// </summary>
-/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
+/// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>
 public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation<ChangeQueue>
 {
     /// <inheritdoc/>

@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a queue with all its messages, and ends its consumers.</summary>
-/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
+/// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>
 public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : IOperation<DeleteQueue>
 {
     /// <summary>Whether the request is refused if the queue has subscribed consumers.</summary>

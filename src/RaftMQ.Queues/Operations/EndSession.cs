@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Ends the consumers of a session, and deletes its exclusive queues.</summary>
-/// <param name="Session">The id of the session within the run of the batch, from 1.</param>
+/// <param name="Session">The id of the session within the sender's run, from 1.</param>
 /// <param name="Lost">Whether the client disconnected without closing. Then a failure is counted for each message that the
 /// session's consumers hold.</param>
 public readonly record struct EndSession(uint Session, bool Lost) : IOperation<EndSession>

@@ -9,7 +9,7 @@ namespace RaftMQ.Queues.Operations;
 /// Removes the messages of a queue that wait for delivery: ready, delayed and isolated messages (see
 /// <see cref="Holder.Isolated"/>). One request removes a limited number of messages; see <see cref="Purged.ContinueBelow"/>.
 /// </summary>
-/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
+/// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>
 public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IOperation<PurgeQueue>
 {
     /// <summary>

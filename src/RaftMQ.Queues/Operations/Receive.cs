@@ -27,12 +27,12 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
     public bool RemoveAtDeadline { get; init; }
 
     /// <summary>
-    /// The id, within the run of the batch, of a new consumer that holds the messages. This consumer gets no further deliveries,
+    /// The id, within the sender's run, of a new consumer that holds the messages. This consumer gets no further deliveries,
     /// and exists as long as it holds a message. With 0, the receive request itself is the holder.
     /// </summary>
     public uint Consumer { get; init; }
 
-    /// <summary>The id of the receiving session within the run of the batch; 0 for none.</summary>
+    /// <summary>The id of the receiving session within the sender's run; 0 for none.</summary>
     public uint Session { get; init; }
 
     /// <summary>

@@ -10,7 +10,7 @@ namespace RaftMQ.Queues.Operations;
 /// letters in this queue back to their source queues instead. One request processes a limited number of messages; see
 /// <see cref="Purged.ContinueBelow"/>.
 /// </summary>
-/// <param name="Session">The id of the requesting session within the run of the batch; 0 for none.</param>
+/// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>
 public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : IOperation<RedriveQueue>
 {
     /// <summary>

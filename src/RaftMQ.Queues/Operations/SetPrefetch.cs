@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Sets how many messages a consumer may hold. A consumer that already holds more messages than the new limit keeps them.
 /// </summary>
-/// <param name="Consumer">The id of the consumer within the run of the batch.</param>
+/// <param name="Consumer">The id of the consumer within the sender's run.</param>
 /// <param name="Messages">The new prefetch, 0 to 65,535.</param>
 public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperation<SetPrefetch>
 {

@@ -6,8 +6,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Adds a consumer, which gets deliveries as long as it holds fewer messages than its prefetch.</summary>
-/// <param name="Consumer">The id of the consumer within the run of the batch, from 1. An id is used only once.</param>
-/// <param name="Session">The id of the consumer's session within the run of the batch; 0 for none.</param>
+/// <param name="Consumer">The id of the consumer within the sender's run, from 1. An id is used only once.</param>
+/// <param name="Session">The id of the consumer's session within the sender's run; 0 for none.</param>
 /// <param name="Prefetch">The maximum number of messages that the consumer holds at a time, 0 to 65,535.</param>
 public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Prefetch) : IOperation<Subscribe>
 {

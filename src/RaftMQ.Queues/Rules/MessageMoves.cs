@@ -192,7 +192,10 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
     }
 
-    /// <summary>Sends the waiting dead letters whose headers the operation contains, as far as the budget allows.</summary>
+    /// <summary>
+    /// Sends dead letters that waited for their headers. The operation provides these headers. When the request has spent its
+    /// work budget, the remaining dead letters keep waiting.
+    /// </summary>
     public RequestResult Execute(in RouteDeadLetters route)
     {
         foreach (DeadLetterHeaders letter in route.Letters)

@@ -23,7 +23,8 @@ internal sealed class WaitingRequests<TRequest>
     public long MaxWorkPerEntry { get; set; } = EngineLimits.Default.MaxWorkPerEntry;
 
     /// <summary>
-    /// The maximum work of an ordinary request, in steps. A batch that is full of ordinary requests is not cut.
+    /// The maximum work of an ordinary request, in steps. A full batch of ordinary requests then stays within the work limit of
+    /// an entry.
     /// </summary>
     public long OrdinaryWork => MaxWorkPerEntry / BatchWriter.MaxRequests;
 

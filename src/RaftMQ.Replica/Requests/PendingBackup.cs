@@ -12,8 +12,8 @@ namespace RaftMQ.Replica.Requests;
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 
 /// <summary>
-/// Reads the next piece of a backup: a snapshot with the bodies of all waiting messages. The backup ends with its last piece, or
-/// when one of its requests is cancelled.
+/// A request for the next piece of a backup. A backup is a snapshot plus the bodies of all messages in it. The backup ends after
+/// its last piece, or when one of its requests is cancelled.
 /// </summary>
 /// <param name="previous">The request for the previous piece; null to begin a backup.</param>
 public sealed class PendingBackup(PendingBackup? previous = null) : PendingRequest<BackupPiece>

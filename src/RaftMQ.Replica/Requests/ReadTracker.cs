@@ -170,9 +170,9 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
     public bool HasIndex(PendingRequest request) => request.Read is { } read && !_withoutIndex.ContainsKey(read);
 
     /// <summary>
-    /// Forgets the read of a request that ends. A request that already has its index stays in the queue until that index is
-    /// applied, or until many ended requests have accumulated and are purged. Without the purge, a node that applies nothing
-    /// because its disk is full would keep all of them.
+    /// Stops tracking the read of an ended request. A request that already has a read index stays listed until that index is
+    /// applied. Ended requests are purged when too many accumulate. Otherwise the list would grow without limit on a node that
+    /// cannot apply entries because its disk is full.
     /// </summary>
     public void Forget(PendingRequest request)
     {

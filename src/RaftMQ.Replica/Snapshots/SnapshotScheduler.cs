@@ -86,8 +86,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     public long PaddingBytes { get; set; }
 
     /// <summary>
-    /// Whether a snapshot is needed now to free disk space, so that publishes need not be refused. The snapshot can wait while
-    /// the free space is at least twice the space that the snapshot would free.
+    /// Whether a snapshot is needed now to free disk space. True if the disk is full, if the snapshot would free more than half
+    /// as much as is free now, or if the snapshot may help a follower with a full disk.
     /// </summary>
     public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
 

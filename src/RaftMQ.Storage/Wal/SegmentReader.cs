@@ -60,8 +60,8 @@ internal sealed class SegmentReader
         int nextUnit = Page.AlignUp(End);
         int offset = Page.AlignRecord(End);
 
-        // Data on the same page as the last valid record belongs to the same unit. If there is such data, the crash interrupted
-        // the unit of the last valid record, not the next unit.
+        // Each unit of a write starts on a new page. So if data follows the last valid record on the same page, the crash
+        // interrupted the unit of that record, not the next unit.
         bool doesLastUnitContinue = _window.SkipZeros(offset) < nextUnit;
         while (TryFind(offset, out offset, out RecordHeader header))
         {

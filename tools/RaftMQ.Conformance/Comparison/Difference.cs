@@ -37,8 +37,8 @@ internal sealed class Difference
     public IReadOnlyList<Method> Extra { get; }
 
     /// <summary>
-    /// The first pair of corresponding deliveries that differ, to a consumer or to <c>basic.get</c>. Null if there is no such
-    /// pair.
+    /// Compares the expected and the actual deliveries of each consumer, and of <c>basic.get</c>, in order. Returns the first
+    /// pair that differs; null if no pair differs.
     /// </summary>
     public (Method Expected, Method Actual)? FirstOtherDelivery => Expected.Where(seen => seen.IsDelivery)
         .GroupBy(seen => seen.ConsumerTag)

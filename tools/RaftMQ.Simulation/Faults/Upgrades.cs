@@ -10,7 +10,7 @@ namespace RaftMQ.Simulation.Faults;
 /// </summary>
 internal static class Upgrades
 {
-    /// <summary>The versions that the first program supports.</summary>
+    /// <summary>The cluster versions that a node supports before the upgrade.</summary>
     public static readonly ClusterVersions Older = new(1, 1);
 
     /// <summary>The versions that the newer program supports.</summary>

@@ -12,7 +12,8 @@ internal sealed class DiskRules(
     SimulatedCluster cluster, Observations observations, ConfigurationRules configurations, LeaderRules leaders)
 {
     /// <summary>
-    /// Checks a write that is passed to the disk: terms rise (I3), entries match (I4), committed entries are not removed (I7).
+    /// Checks a write that is passed to the disk: the term never decreases (I3), entries match (I4), and committed entries are
+    /// not removed (I7).
     /// </summary>
     public void OnGiven(SimulatedNode node, LogWrite write)
     {

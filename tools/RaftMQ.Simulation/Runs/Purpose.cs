@@ -17,7 +17,7 @@ internal static class Purpose
     /// <summary>The base id for faults. The sequence of a fault has this id plus its <see cref="FaultKind"/>.</summary>
     public const ulong Faults = 100;
 
-    /// <summary>The base id for the timing and other choices of a node. Add the node id.</summary>
+    /// <summary>The base id of a node's random sequence, for example for restart delays. Add the node id.</summary>
     public const ulong Node = 200;
 
     /// <summary>The base id for the random ids that a node draws. Add the node id.</summary>

@@ -6,8 +6,8 @@ using RaftMQ.Simulation.Traces;
 namespace RaftMQ.Simulation.Runs;
 
 /// <summary>
-/// Runs the phases of a simulation: the cluster is created; faults happen; the faults end in a quorum, which must then respond to
-/// all requests; the history is checked; every disk is recovered and checked.
+/// Runs the phases of a simulation: (1) create the cluster; (2) inject faults; (3) stop the faults on a majority of the voters,
+/// which must then respond to all requests; (4) check the history; (5) recover and check every disk.
 /// </summary>
 public static class SimulationRunner
 {
