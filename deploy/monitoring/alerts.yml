@@ -47,7 +47,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not respond the leader"
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not respond to the leader"
           description: "Check that it runs, and that the other nodes reach its peer address."
 
       - alert: RaftMQMemberLags

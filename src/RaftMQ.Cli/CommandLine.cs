@@ -79,17 +79,17 @@ internal static class CommandLine
             await Console.Error.WriteLineAsync($"raftmq: {failure.Message}");
             return failure.ExitCode.Value;
         }
-        catch (Exception damage)
+        catch (Exception exception)
         {
-            return Report(damage).Value;
+            return Report(exception).Value;
         }
     }
 
     /// <summary>Reports an internal error.</summary>
     /// <returns>The exit code.</returns>
-    public static ExitCode Report(object damage)
+    public static ExitCode Report(object exception)
     {
-        Console.Error.WriteLine($"raftmq: internal error, please report it: {damage}");
+        Console.Error.WriteLine($"raftmq: internal error, please report it: {exception}");
         return ExitCode.InternalError;
     }
 

@@ -5,7 +5,7 @@ OwnerOnly.Apply();
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 
 // Report the exception and exit. The runtime's own handler would block forever if nobody reads standard error.
-AppDomain.CurrentDomain.UnhandledException += (_, damage) => Environment.Exit(CommandLine.Report(damage.ExceptionObject).Value);
+AppDomain.CurrentDomain.UnhandledException += (_, crash) => Environment.Exit(CommandLine.Report(crash.ExceptionObject).Value);
 
 int exitCode = await CommandLine.RunAsync(args);
 

@@ -130,7 +130,9 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     }
 
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>
-        new(wasSent ? ReplyKind.Unknown : ReplyKind.Unavailable, default, $"cannot connect to {AuthorityOf(node)}: {why}");
+        wasSent
+            ? new(ReplyKind.Unknown, default, $"the request to {AuthorityOf(node)} has failed: {why}")
+            : new(ReplyKind.Unavailable, default, $"cannot connect to {AuthorityOf(node)}: {why}");
 
     /// <summary>Adds advice for the user to the error message of a reply, if the node has not responded.</summary>
     private ApiReply WithAdvice(ApiReply reply, Uri node)

@@ -104,9 +104,9 @@ public sealed class PeerInquiries
             byte[] body = await response(question.Body).ConfigureAwait(false);
             _network.TrySend(new Inquiry(question.To, question.From, question.Number, IsResponse: true, body));
         }
-        catch (Exception damage)
+        catch (Exception exception)
         {
-            Log.InquiryFailed(_logger, damage, question.From.Node.Value);
+            Log.InquiryFailed(_logger, exception, question.From.Node.Value);
         }
         finally
         {

@@ -187,8 +187,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// not even accept them.
     /// </summary>
     [Theory]
-    [InlineData(false, "no response within 5 s; name another")]
-    [InlineData(true, "it accepts no connection within 2 s; name another")]
+    [InlineData(false, "the request to URL has failed: no response within 5 s; name another")]
+    [InlineData(true, "cannot connect to URL: it accepts no connection within 2 s; name another")]
     public async Task A_silent_node_is_skipped_after_the_request_timeout(bool isFull, string words)
     {
         using Socket silent = ListenInSilence();
@@ -198,7 +198,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.GetClusterAsync(Cancelled));
 
-        failure.Message.ShouldBe($"cannot connect to http://{silent.LocalEndPoint}: {words}");
+        failure.Message.ShouldBe(words.Replace("URL", $"http://{silent.LocalEndPoint}", StringComparison.Ordinal));
     }
 
     [Fact]

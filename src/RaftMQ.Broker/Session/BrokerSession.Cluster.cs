@@ -25,31 +25,31 @@ public sealed partial class BrokerSession
     /// <summary>Transfers leadership. Needs the role operator.</summary>
     /// <param name="node">The id of the next leader; null for the node with the most complete log.</param>
     public Task<ChangeReply> TransferLeadershipAsync(uint? node, bool forward) =>
-        ChangeClusterAsync(UserRole.Operator, new LeadershipTransfer(node is { } id ? new NodeId(id) : null), forward);
+        ChangeClusterAsync(UserRole.Operator, forward, () => new LeadershipTransfer(node is { } id ? new NodeId(id) : null));
 
     /// <summary>Adds a member, which may replace another member. Needs the role admin.</summary>
-    public Task<ChangeReply> AddMemberAsync(uint node, string client, string peer, uint? replaces, bool forward)
-    {
-        RequireAddresses(client, peer);
-        var member = new Member(new NodeId(node), 0, peer, client);
-        return ChangeClusterAsync(
-            UserRole.Admin, replaces is { } old ? new MemberReplacement(new NodeId(old), member) : new MemberAddition(member),
-            forward);
-    }
+    public Task<ChangeReply> AddMemberAsync(uint node, string client, string peer, uint? replaces, bool forward) =>
+        ChangeClusterAsync(UserRole.Admin, forward, () =>
+        {
+            RequireAddresses(client, peer);
+            var member = new Member(new NodeId(node), 0, peer, client);
+            return replaces is { } old ? new MemberReplacement(new NodeId(old), member) : new MemberAddition(member);
+        });
 
     /// <summary>
     /// Changes the addresses of a member. Needs the role admin, because <c>raftmq</c> commands will send their credentials to the
     /// new addresses.
     /// </summary>
-    public Task<ChangeReply> MoveMemberAsync(uint node, string client, string peer, bool forward)
-    {
-        RequireAddresses(client, peer);
-        return ChangeClusterAsync(UserRole.Admin, new MemberMove(new NodeId(node), peer, client), forward);
-    }
+    public Task<ChangeReply> MoveMemberAsync(uint node, string client, string peer, bool forward) =>
+        ChangeClusterAsync(UserRole.Admin, forward, () =>
+        {
+            RequireAddresses(client, peer);
+            return new MemberMove(new NodeId(node), peer, client);
+        });
 
     /// <summary>Removes a member. Needs the role admin.</summary>
     public Task<ChangeReply> RemoveMemberAsync(uint node, bool forward) =>
-        ChangeClusterAsync(UserRole.Admin, new MemberRemoval(new NodeId(node)), forward);
+        ChangeClusterAsync(UserRole.Admin, forward, () => new MemberRemoval(new NodeId(node)));
 
     /// <summary>The current limits of the cluster, from the log entries that this node has applied. Never waits.</summary>
     public EngineLimits GetClusterLimits() => Node.Status.Limits ?? throw new ProblemException(Outcomes.NoLeader(Node.Status));
@@ -125,11 +125,13 @@ public sealed partial class BrokerSession
         }
     }
 
-    private async Task<ChangeReply> ChangeClusterAsync(UserRole role, ClusterChange change, bool forward)
+    /// <param name="validChange">Validates and creates the change. A refusal in this function is audited, too.</param>
+    private async Task<ChangeReply> ChangeClusterAsync(UserRole role, bool forward, Func<ClusterChange> validChange)
     {
         ChangeReply reply = default!;
         await AuditAsync(role, async () =>
         {
+            ClusterChange change = validChange();
             reply = await new ClusterChanges(Node, _broker.Configuration, _broker.Peers).ExecuteAsync(change, forward, Aborted);
             return reply.RedirectTo is null ? Done : Reason.NotLeader.Token;
         });

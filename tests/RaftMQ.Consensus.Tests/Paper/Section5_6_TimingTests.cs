@@ -176,7 +176,7 @@ public sealed class Section5_6_TimingTests
         candidate.Receive(Replicates(S2, 1, At(2, 1), 2));
         candidate.Ticks(2 * ElectionTimeoutTicks).Receive(new RequestVoteResponse(S2, S1, new Term(2), true, true));
         (candidate.Core.CurrentTerm.Value, candidate.Core.ElectionTimeoutTicks)
-            .ShouldBe((2ul, ElectionTimeoutTicks), "S2 has not responded the request for its vote yet");
+            .ShouldBe((2ul, ElectionTimeoutTicks), "S2 has not responded to the request for its vote yet");
 
         candidate.Ticks(2 * ElectionTimeoutTicks);
 

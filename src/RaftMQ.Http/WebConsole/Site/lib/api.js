@@ -59,7 +59,7 @@ export async function open({ method = 'GET', path: target, body, key, keepalive 
     }
 
     const problem = await response.json().catch(() => ({}));
-    throw new ApiError(response.status, problem.title ?? `The answer was ${response.status}`, problem.detail);
+    throw new ApiError(response.status, problem.title ?? `The response was ${response.status}`, problem.detail);
 }
 
 /** Sends a request, and returns its JSON. A node answers within 15 s, also without a leader. */
