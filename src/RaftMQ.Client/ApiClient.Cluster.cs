@@ -109,7 +109,7 @@ public sealed partial class ApiClient
         {
             string why = last?.Problem ?? $"{AwaitedNode ?? "the cluster has not responded"}; repeat the command to try again";
             throw new CommandFailedException(
-                ExitCode.ClusterRefused, $"not begun after {deadline.Seconds} s, as far as this command knows: {why}");
+                ExitCode.ClusterRefused, $"timed out after {deadline.Seconds} s; the change may not have started: {why}");
         }
     }
 

@@ -20,7 +20,16 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => (_one, _two) = (await Service.StartAsync(), await Service.StartAsync());
+    public async ValueTask InitializeAsync()
+    {
+        (_one, _two) = (await Service.StartAsync(), await Service.StartAsync());
+
+        // Some tests allow one second for a request. The first request of a process takes longer, because its code is compiled.
+        await using Service other = await Service.StartAsync();
+        Say(other, node: 1, leader: 1, addressOfOne: other.Address.ToString());
+        using ClusterCall cluster = ClientOf(other);
+        await cluster.Api.RemoveMemberAsync(2, new Deadline(30), Cancelled);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -103,7 +112,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled));
 
-        failure.Message.ShouldBe($"not begun after 1 s, as far as this command knows: {last}");
+        failure.Message.ShouldBe($"timed out after 1 s; the change may not have started: {last}");
         _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 1 s at most"]);
         _one.Node.Changes.Count.ShouldBeInRange(1, 3);
     }
@@ -230,7 +239,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
             $"{known} within 1 s; nothing was requested");
         (await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled)))
-            .Message.ShouldBe($"not begun after 1 s, as far as this command knows: {known}; repeat the command to try again");
+            .Message.ShouldBe($"timed out after 1 s; the change may not have started: {known}; repeat the command to try again");
         (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, new Deadline(1), Cancelled)))
             .Message.ShouldBe(
                 $"not done after 1 s: {known}; the cluster continues, and you can repeat the command to wait again");
