@@ -76,7 +76,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             await response.Content.LoadIntoBufferAsync(request.MaxResponseBytes, limit.Token);
             _responded.Add(node);
             JsonElement body = ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
-            return ApiReply.Of(response.StatusCode, response.Headers.RetryAfter is not null, body, AuthorityOf(node));
+            return ApiReply.Of(response, body, AuthorityOf(node));
         }
         catch (CommandFailedException refused)
         {
@@ -160,7 +160,8 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     {
         string host = VirtualHost is null ? ""
             : $"{(request.Path.Contains('?') ? '&' : '?')}vhost={Uri.EscapeDataString(VirtualHost)}";
-        var message = new HttpRequestMessage(request.Method, new Uri(node, $"/v1/{request.Path}{host}"));
+        string path = request.IsManagement ? $"/api/{request.Path}" : $"/v1/{request.Path}{host}";
+        var message = new HttpRequestMessage(request.Method, new Uri(node, path));
         if (request.Body is { } body)
         {
             message.Content = new ReadOnlyMemoryContent(body);

@@ -74,5 +74,15 @@ public static class ApiJson
         }
     }
 
+    /// <summary>
+    /// Reads the error of a response; null if the body is no error. The management API has RabbitMQ's format: the text is in the
+    /// field <c>reason</c>, and the error code is only in a header.
+    /// </summary>
+    internal static ProblemResponse? ErrorOf(HttpResponseMessage response, JsonElement json) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty("reason", out JsonElement reason)
+            && response.Headers.TryGetValues(HeaderNames.Reason, out IEnumerable<string>? codes)
+            ? new ProblemResponse("", $"{reason}", (int)response.StatusCode, codes.First(), Detail: null!)
+            : TryRead<ProblemResponse>(json);
+
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
 }

@@ -67,15 +67,16 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
     /// </summary>
     public sealed override string ToString() => $"{Kind} {Problem}";
 
-    internal static ApiReply Of(HttpStatusCode status, bool hasRetryAfter, JsonElement json, string node)
+    internal static ApiReply Of(HttpResponseMessage response, JsonElement json, string node)
     {
+        (HttpStatusCode status, bool hasRetryAfter) = (response.StatusCode, response.Headers.RetryAfter is not null);
         bool isDone = status is HttpStatusCode.OK or HttpStatusCode.Created or HttpStatusCode.Accepted;
         if (isDone && json.ValueKind == JsonValueKind.Object)
         {
             return new ApiReply(ReplyKind.Done, json) { Status = status };
         }
 
-        ProblemResponse? error = ApiJson.TryRead<ProblemResponse>(json);
+        ProblemResponse? error = ApiJson.ErrorOf(response, json);
         string? code = error?.Code;
         bool isUnavailable = hasRetryAfter && (status == HttpStatusCode.ServiceUnavailable || code == Reason.Overloaded.Token);
         ReplyKind kind = isUnavailable ? ReplyKind.Unavailable

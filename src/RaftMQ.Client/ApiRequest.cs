@@ -19,6 +19,9 @@ internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory
     /// <summary>The timeout of one attempt. The default is enough for a purge of many messages.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>Whether <see cref="Path"/> is below <c>/api/</c> instead, and includes the virtual host.</summary>
+    public bool IsManagement { get; init; }
+
     public int MaxResponseBytes { get; init; } = int.MaxValue;
 
     public static string NewKey() => Guid.NewGuid().ToString();

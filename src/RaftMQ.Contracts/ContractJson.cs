@@ -53,6 +53,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(ClusterLimitValues))]
 [JsonSerializable(typeof(VirtualHostLimitsResponse))]
 [JsonSerializable(typeof(UserLimitsResponse))]
+[JsonSerializable(typeof(ImportReport))]
 [JsonSerializable(typeof(CourseTopicRequest))]
 [JsonSerializable(typeof(CourseMessageRequest))]
 [JsonSerializable(typeof(CourseSuccessResponse))]

@@ -82,7 +82,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         // Other errors use these status codes too, so check the body. Buffer the body, so that the caller can read it again.
         await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
         ProblemResponse? problem =
-            ApiJson.TryRead<ProblemResponse>(ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)));
+            ApiJson.ErrorOf(response, ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellation)));
         string wait = response.Headers.RetryAfter?.Delta is { } time ? $"{time.TotalSeconds} s" : "a while";
         string? code = problem?.Code;
         return code == Reason.NotPermitted.Token ? ErrorText.Of(problem) ?? Reason.NotPermitted.Title

@@ -1,0 +1,40 @@
+using System.Net;
+using System.Text.Json;
+using RaftMQ.Contracts;
+using static RaftMQ.Client.ApiRequest;
+
+namespace RaftMQ.Client;
+
+// Definitions files. These requests belong to the management API, which every client port serves.
+public sealed partial class ApiClient
+{
+    /// <summary>The timeout of an import or an export. A file may have a few hundred thousand items.</summary>
+    private static readonly TimeSpan DefinitionsTimeout = TimeSpan.FromMinutes(10);
+
+    private string DefinitionsPath => VirtualHost is null ? "definitions" : $"definitions/{Segment(VirtualHost)}";
+
+    /// <summary>
+    /// Exports the definitions of the cluster, or only those of <see cref="VirtualHost"/> if that is set.
+    /// <see cref="ApiReply.Required"/> returns the document.
+    /// </summary>
+    public async Task<ApiReply> ExportDefinitionsAsync(CancellationToken cancellation) => await SendAsync<EmptyResponse>(
+        new(HttpMethod.Get, DefinitionsPath) { IsManagement = true, Timeout = DefinitionsTimeout }, cancellation);
+
+    /// <summary>
+    /// Imports a definitions file into the cluster, or into <see cref="VirtualHost"/> if that is set. A refused file yields a
+    /// report, too, so check <see cref="ImportReport.Accepted"/>.
+    /// </summary>
+    /// <param name="document">The content of the file.</param>
+    public async Task<ApiReply<ImportReport>> ImportDefinitionsAsync(
+        ReadOnlyMemory<byte> document, ImportOptions options, CancellationToken cancellation)
+    {
+        string query = $"?report=true{(options.DryRun ? "&dry-run=true" : "")}"
+            + (options.SkipUnsupported ? "&skip-unsupported=true" : "");
+        ApiReply<ImportReport> reply = await SendAsync<ImportReport>(
+            new(HttpMethod.Post, DefinitionsPath + query, document) { IsManagement = true, Timeout = DefinitionsTimeout },
+            cancellation);
+        bool hasReport = reply is { Status: HttpStatusCode.BadRequest, Json.ValueKind: JsonValueKind.Object }
+            && reply.Json.TryGetProperty("problems", out _);
+        return hasReport ? reply with { Kind = ReplyKind.Done, Problem = "" } : reply;
+    }
+}
