@@ -255,12 +255,17 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     {
         PipeReader input = _socket.Transport.Input;
         ReadResult read = await input.ReadAtLeastAsync(ProtocolHeader.Length);
-        bool isAmqp = read.Buffer.Length >= ProtocolHeader.Length
-            && read.Buffer.Slice(0, ProtocolHeader.Length).ToArray().AsSpan().SequenceEqual(ProtocolHeader);
+        byte[] first = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, ProtocolHeader.Length)).ToArray();
+        bool isAmqp = first.SequenceEqual(ProtocolHeader);
         input.AdvanceTo(isAmqp ? read.Buffer.GetPosition(ProtocolHeader.Length) : read.Buffer.End);
         if (!isAmqp)
         {
             Outbox.Send(ProtocolHeader);
+        }
+
+        if ((first.StartsWith("PROXY "u8) || first.StartsWith("\r\n\r\n\0"u8)) && Shares.ProxyWarnings.MayLog(out int suppressed))
+        {
+            Log.UnlistedBalancer(_logger, _socket.RemoteEndPoint, suppressed);
         }
 
         return isAmqp;

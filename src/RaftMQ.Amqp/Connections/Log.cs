@@ -26,4 +26,10 @@ internal static partial class Log
         "the AMQP client at {Remote} (user {User}) was disconnected, because its virtual host uses its share of the {Limit} "
         + "bytes for AMQP connections; let the client read and acknowledge earlier, or give the node more memory")]
     public static partial void Evicted(ILogger logger, EndPoint? remote, string user, long limit);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "closed a connection from {Remote}, which began with a PROXY header; if that is your load balancer, add its address to "
+        + "proxyProtocol.amqpFrom ({Suppressed} similar lines were left out before this one)")]
+    public static partial void UnlistedBalancer(ILogger logger, EndPoint? remote, int suppressed);
 }

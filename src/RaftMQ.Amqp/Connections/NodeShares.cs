@@ -22,6 +22,9 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
     /// </summary>
     public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), TimeProvider.System);
 
+    /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
+    public LogLimiter ProxyWarnings { get; } = new();
+
     /// <summary>
     /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
     /// hosts. They get only half of the free slots, because an evicted connection needs a moment to close.

@@ -120,6 +120,7 @@ internal static partial class ServeCommand
             Http = configuration.Http,
             Listeners = listen.Listeners,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
+            Balancers = configuration.Balancers,
 
             // With TLS the guest is off by default, because a proxy on the same machine would make every client a guest.
             Access = configuration.Access with

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
@@ -52,6 +53,9 @@ internal sealed record ServeConfiguration
 
     /// <summary>The maximum number of client connections from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = DefaultConnectionsPerAddress;
+
+    /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
+    public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
 
     /// <summary>Whether the node may listen without encryption on an address that other machines can reach.</summary>
     public bool AllowInsecure { get; init; }

@@ -40,6 +40,7 @@ internal static class Settings
         .. ListenerKind.Optional.Where(kind => !kind.IsPlain).Select(Listener),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
         .. TlsSettings(),
+        .. new[] { Protocol.Amqp, Protocol.Http }.Select(Balancers),
         .. LoginSettings.All,
         .. LimitSettings(),
         .. BudgetSettings(),
@@ -56,6 +57,9 @@ internal static class Settings
 
     /// <summary>The setting of a key, or null.</summary>
     public static Setting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
+
+    /// <summary>The key of the addresses that send a PROXY header to the ports of a protocol.</summary>
+    public static string BalancersKey(Protocol protocol) => $"proxyProtocol.{protocol.ToString().ToLowerInvariant()}From";
 
     /// <summary>Reads the client address of a member.</summary>
     public static HostPort ClientAddress(string text) => HostPort.ParseReachable(text, ExampleClientPort);
@@ -138,6 +142,9 @@ internal static class Settings
 
     private static TextSetting Listener(ListenerKind kind) =>
         new(kind.Key, (c, v) => c.With(kind, HostPort.Parse(v, kind.ExamplePort)));
+
+    private static TextSetting Balancers(Protocol protocol) => new(
+        BalancersKey(protocol), (c, v) => c with { Balancers = c.Balancers.SetItem(protocol, IPAddresses.ParseNetworks(v)) });
 
     private static NumberSetting OfNode(
         string key, long min, long max, Func<NodeOptions, long> get, Func<NodeOptions, long, NodeOptions> put) =>

@@ -35,7 +35,7 @@ internal sealed class AmqpListener : IAsyncDisposable
             listeners, logs, sockets => new BoundedTransport(handler.ListenWhileServing(sockets), maxSockets),
             (listener, listen) =>
             {
-                listen.Use(security.LimitPerAddress);
+                security.Use(listen, Protocol.Amqp);
                 listen.Use(handler.LimitHandshakes);
                 if (listener.UsesTls)
                 {

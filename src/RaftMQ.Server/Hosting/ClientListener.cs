@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -27,7 +28,7 @@ internal sealed class ClientListener : IAsyncDisposable
     /// <param name="use">Sets up the request pipeline.</param>
     /// <param name="logs">The logger factory. The listener does not dispose it.</param>
     /// <param name="sniffer">Middleware that sees each connection before the HTTP server does; null for none.</param>
-    /// <param name="security">TLS and the limit for each remote address; null for neither.</param>
+    /// <param name="security">TLS, the PROXY protocol and the limit for each remote address; null for none.</param>
     /// <exception cref="CommandFailedException">An address cannot be used.</exception>
     public static async Task<ClientListener> StartAsync(
         IReadOnlyList<Listener> listeners,
@@ -50,7 +51,7 @@ internal sealed class ClientListener : IAsyncDisposable
                     listen.Use(sniffer);
                 }
 
-                listen.Use(next => security?.LimitPerAddress(next) ?? next);
+                security?.Use(listen, Protocol.Http);
                 if (listener.UsesTls)
                 {
                     https!.Use(listen);

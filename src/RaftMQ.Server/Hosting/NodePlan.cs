@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
@@ -25,6 +26,9 @@ internal sealed record NodePlan
 
     /// <summary>The maximum number of client connections from one remote address.</summary>
     public int MaxConnectionsPerAddress { get; init; } = ServeConfiguration.DefaultConnectionsPerAddress;
+
+    /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
+    public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
 
     /// <summary>The login settings: who may log in besides the stored users, and the limits for logins.</summary>
     public AccessOptions Access { get; init; } = new();

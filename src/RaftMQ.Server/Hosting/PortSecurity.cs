@@ -1,12 +1,13 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using RaftMQ.Node.Connections;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
 
-/// <summary>The protection that all client ports share: TLS, and the connection limit for each remote address.</summary>
+/// <summary>What all client ports share: TLS, the PROXY protocol, and the connection limit for each remote address.</summary>
 internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
 {
     private readonly ConnectionsPerAddress _connections = new(plan.MaxConnectionsPerAddress);
@@ -14,6 +15,14 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
 
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
+
+    /// <summary>Adds the middleware that finds the address of a client, and applies the limit for that address.</summary>
+    public void Use(IConnectionBuilder port, Protocol protocol)
+    {
+        IReadOnlyList<IPNetwork> balancers = plan.Balancers.GetValueOrDefault(protocol) ?? [];
+        port.Use(new ProxyProtocol(balancers, Settings.BalancersKey(protocol), logger).Use);
+        port.Use(LimitPerAddress);
+    }
 
     /// <summary>Closes a connection at once if its remote address has too many connections.</summary>
     public ConnectionDelegate LimitPerAddress(ConnectionDelegate next) => async connection =>
@@ -41,7 +50,7 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "TooManyConnectionsFromAddress",
-        Message = "closed a connection from {Remote}: that address has {Max} others; if it is a proxy, raise "
-            + "security.maxConnectionsPerAddress ({Suppressed} similar lines were left out before this one)")]
+        Message = "closed a connection from {Remote}: that address has {Max} others; if it is a proxy, use the PROXY "
+            + "protocol or raise security.maxConnectionsPerAddress ({Suppressed} similar lines were left out before this one)")]
     private static partial void LogTooMany(ILogger logger, EndPoint? remote, int max, int suppressed);
 }

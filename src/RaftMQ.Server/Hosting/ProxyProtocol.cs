@@ -1,0 +1,180 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Connections;
+using RaftMQ.Node.Connections;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>
+/// Replaces the address of a load balancer with the address of its client, which the balancer sends in front of all other bytes
+/// ("The PROXY protocol, versions 1 and 2", by HAProxy). A connection from a listed balancer must begin with this header. If the
+/// header were optional, a client behind a balancer that sends none could send its own (section 2).
+/// </summary>
+/// <param name="balancers">The addresses that must send the header. No other address may send it.</param>
+/// <param name="setting">The key of <paramref name="balancers"/> in the configuration, for the log.</param>
+internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, string setting, ILogger logger)
+{
+    /// <summary>The longest header of version 1, with its line end (section 2.1).</summary>
+    private const int MaxLineBytes = 107;
+
+    /// <summary>The signature, the version and command, the address family, and the length (section 2.2).</summary>
+    private const int FixedBytes = 16;
+
+    /// <summary>The longest header of version 2. The extensions of real balancers have a few hundred bytes.</summary>
+    private const int MaxHeaderBytes = 4_096;
+
+    /// <summary>A balancer sends the header at once. Section 2 asks for at least three seconds, for a retransmission.</summary>
+    private static readonly TimeSpan HeaderTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly LogLimiter _limiter = new();
+
+    private static ReadOnlySpan<byte> LineSignature => "PROXY "u8;
+
+    private static ReadOnlySpan<byte> BinarySignature => "\r\n\r\n\0\r\nQUIT\n"u8;
+
+    /// <summary>The connection middleware. It must come before TLS, and before everything that looks at the address.</summary>
+    public ConnectionDelegate Use(ConnectionDelegate next) => balancers.Count == 0 ? next : async connection =>
+    {
+        if (connection.RemoteEndPoint is not IPEndPoint { Address: var remote }
+            || !balancers.Any(network => network.Contains(Unmapped(remote)))
+            || await TryReadHeaderAsync(connection, Unmapped(remote)))
+        {
+            await next(connection);
+        }
+    };
+
+    private async Task<bool> TryReadHeaderAsync(ConnectionContext connection, IPAddress balancer)
+    {
+        try
+        {
+            IPEndPoint? client = await ReadHeaderAsync(connection.Transport.Input);
+
+            // The loopback address of another machine must not get the rights of a client on this machine.
+            if (client is not null && (!IPAddress.IsLoopback(client.Address) || IPAddress.IsLoopback(balancer)))
+            {
+                connection.RemoteEndPoint = client;
+            }
+
+            return true;
+        }
+        catch (Exception wrong) when (wrong is FormatException or TimeoutException)
+        {
+            if (_limiter.MayLog(out int suppressed))
+            {
+                LogRefused(logger, connection.RemoteEndPoint, wrong.Message, setting, suppressed);
+            }
+
+            return false;
+        }
+        catch (Exception gone) when (gone is IOException or ConnectionAbortedException)
+        {
+            // Many balancers check a port by connecting and disconnecting.
+            return false;
+        }
+    }
+
+    private static async Task<IPEndPoint?> ReadHeaderAsync(PipeReader input)
+    {
+        using var timeout = new CancellationTokenSource(HeaderTimeout);
+        try
+        {
+            while (true)
+            {
+                ReadResult read = await input.ReadAsync(timeout.Token);
+                ReadOnlySequence<byte> first = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, MaxHeaderBytes));
+                if (Parse(first.ToArray(), out IPEndPoint? client) is > 0 and var length)
+                {
+                    input.AdvanceTo(first.GetPosition(length));
+                    return client;
+                }
+
+                input.AdvanceTo(first.Start, first.End);
+                if (read.IsCompleted)
+                {
+                    throw new EndOfStreamException();
+                }
+            }
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw new TimeoutException($"it has sent no PROXY header within {HeaderTimeout.TotalSeconds} s");
+        }
+    }
+
+    /// <summary>Parses a header at the start of some bytes.</summary>
+    /// <param name="client">Null if the header names no TCP client, as in a health check of the balancer.</param>
+    /// <returns>The length of the header, or 0 if more bytes are needed.</returns>
+    /// <exception cref="FormatException">The bytes do not begin with a valid header.</exception>
+    private static int Parse(ReadOnlySpan<byte> bytes, out IPEndPoint? client)
+    {
+        client = null;
+        return bytes.StartsWith(LineSignature) ? ParseLine(bytes, out client)
+            : bytes.StartsWith(BinarySignature) ? ParseBinary(bytes, out client)
+            : LineSignature.StartsWith(bytes) || BinarySignature.StartsWith(bytes) ? 0
+            : throw new FormatException("it does not begin with a PROXY header");
+    }
+
+    private static int ParseLine(ReadOnlySpan<byte> bytes, out IPEndPoint? client)
+    {
+        client = null;
+        int end = bytes[..Math.Min(bytes.Length, MaxLineBytes)].IndexOf("\r\n"u8);
+        if (end < 0)
+        {
+            return bytes.Length < MaxLineBytes ? 0 : throw new FormatException("its PROXY header has no end");
+        }
+
+        client = Encoding.ASCII.GetString(bytes[..end]).Split(' ') switch
+        {
+            [_, "UNKNOWN", ..] => null,
+            [_, "TCP4" or "TCP6", var source, _, var sourcePort, _]
+                when IPAddresses.Parse(source) is { } address
+                    && ushort.TryParse(sourcePort, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
+                => new IPEndPoint(Unmapped(address), port),
+            _ => throw new FormatException("its PROXY header of version 1 is not valid"),
+        };
+        return end + 2;
+    }
+
+    private static int ParseBinary(ReadOnlySpan<byte> bytes, out IPEndPoint? client)
+    {
+        const byte Local = 0x20, Proxy = 0x21, TcpOverIPv4 = 0x11, TcpOverIPv6 = 0x21;
+        client = null;
+        if (bytes.Length < FixedBytes)
+        {
+            return 0;
+        }
+
+        (byte command, byte family) = (bytes[12], bytes[13]);
+        int length = FixedBytes + BinaryPrimitives.ReadUInt16BigEndian(bytes[14..]);
+        int addressBytes = (command, family) switch { (Proxy, TcpOverIPv4) => 4, (Proxy, TcpOverIPv6) => 16, _ => 0 };
+
+        // The source address, the target address, the source port and the target port come first. Extensions follow.
+        int portAt = FixedBytes + (2 * addressBytes);
+        if (command is not (Local or Proxy) || length > MaxHeaderBytes || (addressBytes > 0 && length < portAt + 4))
+        {
+            throw new FormatException($"its PROXY header of version 2 is not valid, or has more than {MaxHeaderBytes} bytes");
+        }
+
+        if (bytes.Length < length)
+        {
+            return 0;
+        }
+
+        client = addressBytes == 0 ? null : new IPEndPoint(
+            Unmapped(new IPAddress(bytes.Slice(FixedBytes, addressBytes))), BinaryPrimitives.ReadUInt16BigEndian(bytes[portAt..]));
+        return length;
+    }
+
+    private static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "ProxyHeaderRefused",
+        Message = "closed a connection from {Remote}: {Problem}; turn on the PROXY protocol in the balancer, or remove its "
+            + "address from {Setting} ({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogRefused(ILogger logger, EndPoint? remote, string problem, string setting, int suppressed);
+}
