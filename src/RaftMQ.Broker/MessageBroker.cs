@@ -14,6 +14,7 @@ namespace RaftMQ.Broker;
 public sealed partial class MessageBroker
 {
     private readonly Logins _logins;
+    private readonly WeakHashes _weakHashes;
 
     /// <summary>Creates the broker of a node. The node may start later.</summary>
     /// <param name="auditLog">Records changes and refusals.</param>
@@ -27,6 +28,7 @@ public sealed partial class MessageBroker
         Passwords = new Passwords(options.PasswordIterations);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
+        _weakHashes = new WeakHashes(this);
     }
 
     /// <summary>Who may log in, and the limits of logins.</summary>
@@ -81,7 +83,9 @@ public sealed partial class MessageBroker
         try
         {
             Login login = await _logins.VerifyAsync(credentials, connection.Aborted);
-            return new BrokerSession(this, new Caller(this, login, credentials.Address), connection);
+            var caller = new Caller(this, login, credentials.Address);
+            _weakHashes.OnLogin(caller);
+            return new BrokerSession(this, caller, connection);
         }
         catch (ProblemException refused) when (refused.Problem.IsAccessDenied)
         {

@@ -4,6 +4,15 @@ namespace RaftMQ.Queues;
 /// <param name="Id">0 for the default virtual host.</param>
 public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
 {
+    /// <summary>The maximum size of <see cref="Description"/>, in bytes.</summary>
+    public const int MaxDescriptionBytes = 1_000;
+
+    /// <summary>What the virtual host is for. The text has no effect.</summary>
+    public string Description { get => field ?? ""; init; } = "";
+
+    /// <summary>Labels for operators, separated by commas; at most 255 bytes. The tags have no effect.</summary>
+    public string Tags { get => field ?? ""; init; } = "";
+
     /// <summary>The limits that an operator has set for the virtual host.</summary>
     public ResourceLimits Limits { get => field ?? ResourceLimits.None; init; } = ResourceLimits.None;
 

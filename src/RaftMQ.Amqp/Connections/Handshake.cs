@@ -26,7 +26,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         "consumer_priorities", "authentication_failure_close", "per_consumer_qos", "direct_reply_to",
     ];
 
-    private readonly Sasl _sasl = new(socket);
+    private readonly Sasl _sasl = new(socket, offersAnonymous: connection.Shares.Broker.Options.Guest != GuestAccess.Stored);
     private readonly AmqpOptions _options = connection.Options;
 
     /// <summary>The SASL mechanism of the login.</summary>

@@ -8,13 +8,15 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The mechanisms with which a client logs in (RFC 4422).</summary>
-internal sealed class Sasl(ConnectionContext client)
+/// <param name="offersAnonymous">Whether a client may log in as the guest without credentials.</param>
+internal sealed class Sasl(ConnectionContext client, bool offersAnonymous)
 {
     private readonly Credentials _nothing = new((client.RemoteEndPoint as IPEndPoint)?.Address);
     private readonly CertificateLogin? _certificate = client.Features.Get<CertificateLogin>();
 
     /// <summary>The mechanisms that this client can use.</summary>
-    public string Mechanisms => _certificate is null ? "PLAIN AMQPLAIN ANONYMOUS" : "PLAIN AMQPLAIN EXTERNAL ANONYMOUS";
+    public string Mechanisms =>
+        "PLAIN AMQPLAIN" + (_certificate is null ? "" : " EXTERNAL") + (offersAnonymous ? " ANONYMOUS" : "");
 
     /// <summary>Reads the response of the client.</summary>
     /// <exception cref="AmqpException">The client cannot use this mechanism.</exception>
@@ -22,7 +24,7 @@ internal sealed class Sasl(ConnectionContext client)
     {
         "PLAIN" => Of(ReadPlain(response)),
         "AMQPLAIN" => Of(ReadAmqPlain(response)),
-        "ANONYMOUS" => Of(("guest", "guest")),
+        "ANONYMOUS" => _nothing,
         "EXTERNAL" when _certificate is not null => _nothing with { Certificate = _certificate },
         "EXTERNAL" => throw new AmqpException(ReplyCode.AccessRefused, "EXTERNAL needs TLS with a client certificate"),
         _ => throw new AmqpException(ReplyCode.AccessRefused, $"the mechanism {mechanism} is not known; use PLAIN or AMQPLAIN"),

@@ -3,7 +3,14 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Who may log in on this node besides the stored users, and the limits of logins.</summary>
 public sealed record AccessOptions
 {
-    /// <summary>From where <see cref="Login.Guest"/> may log in.</summary>
+    /// <summary>
+    /// The default of the three limits of failed logins with <see cref="GuestAccess.Stored"/>. All clients of a container come
+    /// from one address, so one client with a wrong password would lock the others out. A node verifies one password at a time,
+    /// so clients that only retry stay below this number.
+    /// </summary>
+    private const int MaxFailuresOfSharedAddress = 1_000;
+
+    /// <summary>From where the user guest may log in.</summary>
     public GuestAccess Guest { get; init; } = GuestAccess.Loopback;
 
     /// <summary>
@@ -19,13 +26,13 @@ public sealed record AccessOptions
     public Func<string, Task<OpenIdLogin?>>? VerifyOpenId { get; init; }
 
     /// <summary>The maximum number of failed logins of one user from one address in a minute.</summary>
-    public int MaxFailedLogins { get; init; } = 10;
+    public int MaxFailedLogins { get => LimitOfFailures(field, 10); init; }
 
     /// <summary>The maximum number of failed logins from one address in a minute.</summary>
-    public int MaxFailedLoginsPerAddress { get; init; } = 30;
+    public int MaxFailedLoginsPerAddress { get => LimitOfFailures(field, 30); init; }
 
     /// <summary>The maximum number of failed logins of one user in a minute.</summary>
-    public int MaxFailedLoginsPerUser { get; init; } = 30;
+    public int MaxFailedLoginsPerUser { get => LimitOfFailures(field, 30); init; }
 
     /// <summary>The maximum number of AMQP connections of one user on this node.</summary>
     public int MaxConnectionsPerUser { get; init; } = 2_048;
@@ -35,9 +42,12 @@ public sealed record AccessOptions
 
     /// <summary>The PBKDF2 iterations of a password hash. Only tests lower the value.</summary>
     public int PasswordIterations { get; init; } = PasswordHash.Iterations;
+
+    private int LimitOfFailures(int chosen, int usual) =>
+        chosen > 0 ? chosen : Guest == GuestAccess.Stored ? MaxFailuresOfSharedAddress : usual;
 }
 
-/// <summary>From where <see cref="Login.Guest"/> may log in.</summary>
+/// <summary>From where the user guest may log in, whether it is built in or stored (docs/decisions/0044).</summary>
 public enum GuestAccess
 {
     /// <summary>From this machine.</summary>
@@ -48,6 +58,9 @@ public enum GuestAccess
 
     /// <summary>From all addresses.</summary>
     Anywhere,
+
+    /// <summary>There is no built-in guest, and every client needs credentials. A stored guest is an ordinary user.</summary>
+    Stored,
 }
 
 /// <summary>The user name and the expiry time of a valid JWT.</summary>

@@ -30,18 +30,23 @@ public sealed class Caller
     /// <summary>The user's current role; null if the login has ended.</summary>
     public UserRole? Role => Current?.Role;
 
-    /// <summary>The user's limits. The guest has no limits.</summary>
-    public ResourceLimits Limits =>
-        Login.IsBuiltIn ? ResourceLimits.None : _access.Accounts.Latest.FindUser(Login.User)?.Limits ?? ResourceLimits.None;
+    /// <summary>The user's limits. The built-in guest has no limits.</summary>
+    public ResourceLimits Limits => StoredIn(_access.Accounts.Latest)?.Limits ?? ResourceLimits.None;
 
-    /// <summary>See <see cref="User.Tags"/>. The guest has no tags.</summary>
-    public string? Tags => Login.IsBuiltIn ? null : _access.Accounts.Latest.FindUser(Login.User)?.Tags;
+    /// <summary>See <see cref="User.Tags"/>. The built-in guest has no tags.</summary>
+    public string? Tags => StoredIn(_access.Accounts.Latest)?.Tags;
 
     /// <summary>A number that changes whenever a user, a permission or a token changes.</summary>
     public long RightsVersion => _access.Accounts.Latest.Version;
 
+    /// <summary>Whether every operation is permitted, so that no check needs to decode it.</summary>
+    internal bool MayDoEverything => Current is { NeedsNoPermissions: true, HasTopicPermissions: false };
+
+    /// <summary>Whether the right to publish may depend on the routing key for a topic exchange.</summary>
+    internal bool HasTopicPermissions => Current is { HasTopicPermissions: true };
+
     private Rights? Current => _access.Accounts.Latest is var accounts && Login.RoleIn(accounts, _access.Clock) is { } role
-        ? new Rights(Login.User, role, accounts)
+        ? new Rights(Login.User, role, accounts, StoredIn(accounts))
         : null;
 
     /// <summary>
@@ -54,7 +59,7 @@ public sealed class Caller
 
     /// <summary>A copy of this caller whose login survives a password change, as a connection to RabbitMQ does.</summary>
     public Caller ForConnection() =>
-        Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordHash = null }, Address) : this;
+        Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordVersion = null }, Address) : this;
 
     /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
     internal QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
@@ -63,7 +68,11 @@ public sealed class Caller
     /// Whether the client may publish with this <c>user_id</c>. Every user may use its own name. A user with the tag
     /// <c>impersonator</c> may use any name.
     /// </summary>
-    public bool MayPublishAs(string user) => user == Login.User || Tags?.Split(',').Contains(UserRules.Impersonator) == true;
+    public bool MayPublishAs(string user) => user == Login.User || UserRules.HasTag(Tags, UserRules.Impersonator);
+
+    /// <summary>Whether the client may publish to all exchanges of a virtual host, with any routing key.</summary>
+    internal bool MayPublishAnything(uint virtualHost) => Current is { HasTopicPermissions: false } rights
+        && (rights.NeedsNoPermissions || rights.Accounts.FindPermission(Login.User, virtualHost)?.Write == Rights.AllNames);
 
     /// <summary>Whether the client has a permission in a virtual host.</summary>
     public bool MayUse(uint virtualHost) => Current is { } rights && rights.MissingVirtualHost(virtualHost) is null;
@@ -108,7 +117,7 @@ public sealed class Caller
     /// <summary>Requires the permissions that a request with one operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
     internal ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
-        Role == UserRole.Admin ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
+        MayDoEverything ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
 
     /// <summary>Checks the permissions of a request with one operation, executes the request, and audits a change.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
@@ -126,6 +135,8 @@ public sealed class Caller
         return result;
     }
 
+    private User? StoredIn(Accounts accounts) => Login.IsBuiltIn(accounts) ? null : accounts.FindUser(Login.User);
+
     private ValueTask RequireAsync<T>(T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation) =>
         Current is { } rights && findMissing(rights, wanted) is null ? ValueTask.CompletedTask
             : RequireWithNewestUsersAsync(wanted, findMissing, cancellation);
@@ -139,12 +150,43 @@ public sealed class Caller
         }
 
         Problem? problem = Current is not { } rights ? new Problem(Reason.NotAuthenticated, "the login has ended")
-            : findMissing(rights, wanted) is { } missing ? new Problem(Reason.NotPermitted, missing)
+            : findMissing(rights with { IsVoid = _ => true }, wanted) is { } missing ? new Problem(Reason.NotPermitted, missing)
+            : findMissing(await WithExchangeTypesAsync(rights, wanted, findMissing, cancellation), wanted) is { } topic
+                ? Problem.Of(Reason.NotPermitted, topic)
             : null;
         if (problem is not null)
         {
             _access.Audit.RecordRefusal(Login.User, Address, problem);
             throw new ProblemException(problem);
+        }
+    }
+
+    /// <summary>
+    /// Sets <see cref="Rights.IsVoid"/>: as in RabbitMQ, a topic permission has no effect on an exchange of another type. Reads
+    /// only the exchanges whose permissions would refuse the request. The permission for a missing exchange is not void, because
+    /// a topic exchange could be declared before the request is executed.
+    /// </summary>
+    private async ValueTask<Rights> WithExchangeTypesAsync<T>(
+        Rights rights, T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation)
+    {
+        HashSet<TopicPermission> refusing = [];
+        if (rights.HasTopicPermissions)
+        {
+            findMissing(rights with { IsVoid = Collect }, wanted);
+        }
+
+        return refusing.Count == 0 ? rights : rights with
+        {
+            IsVoid = (await _access.Accounts.ReadAsync(
+                state => refusing.Where(topic => state.FindExchange(topic.VirtualHost, Utf8Text.Of(topic.Exchange))
+                    is { Settings.Type: not ExchangeType.Topic }).ToHashSet(),
+                cancellation)).Contains,
+        };
+
+        bool Collect(TopicPermission topic)
+        {
+            refusing.Add(topic);
+            return true;
         }
     }
 }

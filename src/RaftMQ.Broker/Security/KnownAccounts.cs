@@ -37,6 +37,9 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
     public bool IsRecent => queues.Status is var status
         && (status.IsCaughtUp || Environment.TickCount64 - status.CaughtUpAtMs < TrustedMs);
 
+    /// <summary>Whether the node has been caught up since its start. Before that, its state may be of any age.</summary>
+    public bool WasEverRecent => queues.Status is not { IsCaughtUp: false, CaughtUpAtMs: null };
+
     /// <summary>Whether the node knows a leader, which a linearizable read needs.</summary>
     public bool HasLeader => queues.Status.Leader is not null;
 

@@ -5,8 +5,8 @@ namespace RaftMQ.Broker.Security;
 /// <summary>The proof that a client is a certain user. A login ends when its secret is no longer valid.</summary>
 public sealed record Login(string User, LoginMethod Method)
 {
-    /// <summary>The built-in user that needs no setup. The guest is an administrator, and is not stored.</summary>
-    public static Login Guest { get; } = new("guest", LoginMethod.Guest);
+    /// <summary>The built-in administrator that needs no setup. A stored user of the same name takes its place.</summary>
+    public static Login Guest { get; } = new(Queues.Users.User.Guest, LoginMethod.Guest);
 
     /// <summary>When the login expires.</summary>
     public DateTimeOffset ExpiresAt { get; init; } = DateTimeOffset.MaxValue;
@@ -14,11 +14,15 @@ public sealed record Login(string User, LoginMethod Method)
     /// <summary>The id of the token, for a login with a token.</summary>
     public string? TokenId { get; init; }
 
-    /// <summary>Whether the login needs no stored user. A built-in login has the role admin.</summary>
-    internal bool IsBuiltIn => Method is LoginMethod.Guest or LoginMethod.NodeCertificate;
+    /// <summary>The <see cref="User.PasswordVersion"/> that the login depends on, if any.</summary>
+    internal long? PasswordVersion { get; init; }
 
-    /// <summary>The password hash that the login depends on, if any. The login ends when the user's hash changes.</summary>
-    internal string? PasswordHash { get; init; }
+    /// <summary>See <see cref="BrokerSession.KeepAdminRightsAsync"/>.</summary>
+    internal bool KeepsAdminRights { get; init; }
+
+    /// <summary>Whether the rights of the login do not come from a stored user. Such a login may do everything.</summary>
+    internal bool IsBuiltIn(Accounts accounts) =>
+        KeepsAdminRights || Method == LoginMethod.NodeCertificate || (Method == LoginMethod.Guest && !accounts.HasHadGuest);
 
     /// <summary>The role of the user now; null if the login has ended.</summary>
     internal UserRole? RoleIn(Accounts accounts, TimeProvider clock)
@@ -28,9 +32,9 @@ public sealed record Login(string User, LoginMethod Method)
             return null;
         }
 
-        return IsBuiltIn ? UserRole.Admin
+        return IsBuiltIn(accounts) ? UserRole.Admin
             : accounts.FindUser(User) is { } user
-                && (PasswordHash is null || PasswordHash == user.PasswordHash)
+                && (PasswordVersion is null || PasswordVersion == user.PasswordVersion)
                 && (TokenId is null || accounts.FindToken(TokenId) is not null) ? user.Role
             : null;
     }
@@ -39,7 +43,7 @@ public sealed record Login(string User, LoginMethod Method)
 /// <summary>How a client has logged in.</summary>
 public enum LoginMethod
 {
-    /// <summary>As the guest.</summary>
+    /// <summary>As the built-in guest.</summary>
     Guest,
 
     /// <summary>With a password.</summary>

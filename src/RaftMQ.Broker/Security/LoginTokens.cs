@@ -20,7 +20,7 @@ internal sealed class LoginTokens(MessageBroker access)
     /// <exception cref="ProblemException">The cluster is unavailable, or the user logs in too often.</exception>
     public async Task<(Token Stored, string Text)?> CreateAsync(Caller caller, CancellationToken cancellation)
     {
-        if (caller.Login is not { Method: LoginMethod.Password, PasswordHash: { } passwordHash, User: var user })
+        if (caller.Login is not { Method: LoginMethod.Password, PasswordVersion: { } passwordVersion, User: var user })
         {
             return null;
         }
@@ -36,7 +36,7 @@ internal sealed class LoginTokens(MessageBroker access)
             await SubmitAsync(caller, new DeleteToken(old.Id), cancellation);
         }
 
-        (Token stored, string text) = TokenText.CreateForLogin(user, access.Clock.GetUtcNow() + _lifetime, passwordHash);
+        (Token stored, string text) = TokenText.CreateForLogin(user, access.Clock.GetUtcNow() + _lifetime, passwordVersion);
         return await SubmitAsync(caller, new AddToken(stored), CancellationToken.None) is { } refused
             ? throw new ProblemException(refused)
             : (stored, text);

@@ -10,6 +10,8 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Authenticates clients.</summary>
 internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
 {
+    private const string NoCredentials = "the request has no credentials";
+
     private static readonly PartitionedRateLimiter<IPAddress> _turns = PartitionedRateLimiter.Create<IPAddress, IPAddress>(
         network => RateLimitPartition.GetConcurrencyLimiter(network, _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
 
@@ -21,7 +23,9 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     {
         { Secret: null, Certificate: { IsNode: true } node } => ValueTask.FromResult(
             new Login(CertificateLogin.NodeName, LoginMethod.NodeCertificate) { ExpiresAt = node.ExpiresAt }),
-        { Secret: null, Certificate: null } or { User: "guest", Secret: "guest" } => ValueTask.FromResult(GuestFrom(shown)),
+        { Secret: null, Certificate: null } => VerifyGuestAsync(shown, cancellation),
+        { User: User.Guest, Secret: User.Guest } when options.Guest != GuestAccess.Stored =>
+            VerifyGuestAsync(shown, cancellation),
         { User: { } user, Secret: { } secret } when !IsToken(secret) => VerifyPasswordAsync(shown, user, secret, cancellation),
         _ => VerifyProofAsync(shown, cancellation),
     };
@@ -29,19 +33,59 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private bool IsToken(string secret) =>
         TokenText.IsToken(secret) || (options.VerifyOpenId is not null && TokenText.IsJwt(secret));
 
-    private Login GuestFrom(in Credentials shown) => options.Guest switch
+    /// <summary>
+    /// Applies <see cref="AccessOptions.Guest"/> to every login of a user named guest. Most definitions files have such a user
+    /// with a known password, and an import must not open the cluster.
+    /// </summary>
+    private void RequireAllowedHere(string user, in Credentials shown)
     {
-        GuestAccess.Anywhere => Login.Guest,
-        GuestAccess.Loopback when shown.NamesForeignHost =>
-            throw Refused("the user guest must address this node as localhost or by its IP address"),
-        GuestAccess.Loopback when IPAddress.IsLoopback(shown.Address) => Login.Guest,
-        GuestAccess.Loopback => throw Refused("the user guest can log in from this machine only"),
-        _ => throw Refused(shown.Secret is null ? "the request has no credentials" : "this node has no user guest"),
-    };
+        string? refusal = user != User.Guest ? null : options.Guest switch
+        {
+            GuestAccess.Loopback when shown.NamesForeignHost =>
+                "the user guest must address this node as localhost or by its IP address",
+            GuestAccess.Loopback when !IPAddress.IsLoopback(shown.Address) => "the user guest can log in from this machine only",
+            GuestAccess.Off => "this node has no user guest",
+            _ => null,
+        };
+        if (refusal is not null)
+        {
+            throw Refused(refusal);
+        }
+    }
+
+    /// <summary>Verifies guest/guest, which is also what a client without credentials gets.</summary>
+    private async ValueTask<Login> VerifyGuestAsync(Credentials shown, CancellationToken cancellation)
+    {
+        if (shown.Secret is null && options.Guest is GuestAccess.Off or GuestAccess.Stored)
+        {
+            throw Refused(NoCredentials);
+        }
+
+        RequireAllowedHere(User.Guest, shown);
+
+        // A node that has just started may not know yet that the built-in guest was replaced.
+        if (!shown.NeedsNoLeader && !(accounts.Latest.HasHadGuest ? accounts.IsRecent : accounts.WasEverRecent))
+        {
+            await accounts.ReadAsync(cancellation);
+        }
+
+        if (accounts.Latest is var known && !known.HasHadGuest)
+        {
+            return Login.Guest;
+        }
+
+        // A request without credentials is no guess. It must not count as a failure, which would lock the guest out.
+        return known.FindUser(User.Guest) is { } user && await passwords.HasGuestPasswordAsync(user)
+            ? new Login(user.Name, LoginMethod.Password) { PasswordVersion = user.PasswordVersion }
+            : shown.Secret is null ? throw Refused(NoCredentials)
+            : await VerifyPasswordAsync(shown, User.Guest, User.Guest, cancellation);
+    }
 
     private async ValueTask<Login> VerifyPasswordAsync(
         Credentials shown, string name, string password, CancellationToken cancellation)
     {
+        RequireAllowedHere(name, shown);
+
         // Truncate the name, because it becomes a key of the failure counts.
         name = name[..Math.Min(name.Length, QueueName.MaxBytes + 1)];
         if (!MayUseLatest(shown))
@@ -59,7 +103,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         }
 
         _failures.RecordSuccess(shown.Address, name);
-        return new Login(name, LoginMethod.Password) { PasswordHash = user!.PasswordHash };
+        return new Login(name, LoginMethod.Password) { PasswordVersion = user!.PasswordVersion };
     }
 
     /// <summary>
@@ -125,6 +169,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
                 : $"there is no user \"{named.User}\"");
         }
 
+        RequireAllowedHere(login.User, shown);
         return login;
 
         Login? FindIn(Accounts known) =>
@@ -136,7 +181,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             ? new Login(token.User, LoginMethod.Token)
             {
                 TokenId = token.Id,
-                PasswordHash = TokenText.PasswordHashOf(token, known),
+                PasswordVersion = TokenText.PasswordVersionOf(token, known),
                 ExpiresAt = DateTimeOffset.FromUnixTimeMilliseconds(token.ExpiresMs),
             }
             : null;

@@ -28,6 +28,9 @@ internal sealed class Passwords(int iterations)
     /// </summary>
     private readonly ConditionalWeakTable<string, byte[]> _verified = [];
 
+    /// <summary>Whether a stored hash is that of the password "guest". Evicted like <see cref="_verified"/>.</summary>
+    private readonly ConditionalWeakTable<string, Task<bool>> _isOfGuest = [];
+
     /// <summary>Whether a password equals the user's cached password; null if no password is cached.</summary>
     public bool? IsVerified(User? user, string password)
     {
@@ -49,8 +52,10 @@ internal sealed class Passwords(int iterations)
             return true;
         }
 
-        string hash = user is { PasswordHash.Length: > 0 } ? user.PasswordHash : _nothing;
-        bool matches = await RunAsync(() => PasswordHash.Matches(password, hash));
+        // A wrong password for a hash of RabbitMQ is checked against the dummy, too, so that the time reveals nothing.
+        string hash = user?.PasswordHash ?? "";
+        bool matches = MatchesWeak(password, hash)
+            || await RunAsync(() => PasswordHash.Matches(password, PasswordHash.IsValid(hash) ? hash : _nothing));
         if (matches)
         {
             _verified.AddOrUpdate(hash, FastHashOf(password));
@@ -59,11 +64,31 @@ internal sealed class Passwords(int iterations)
         return matches;
     }
 
+    /// <summary>Whether a user has the password "guest". Both results are cached.</summary>
+    public Task<bool> HasGuestPasswordAsync(User user) =>
+        _isOfGuest.GetValue(user.PasswordHash, _ => VerifyAsync(user, User.Guest));
+
     /// <summary>Hashes a new password.</summary>
-    public async Task<string> HashAsync(string password, CancellationToken cancellation)
+    public Task<string> HashAsync(string password, CancellationToken cancellation) =>
+        RunInTurnAsync(() => PasswordHash.Of(password, iterations), cancellation);
+
+    /// <summary>Makes the hash that replaces a hash of RabbitMQ.</summary>
+    public Task<string> ReplaceAsync(RabbitMqHash weak) =>
+        RunInTurnAsync(() => PasswordHash.Replacing(weak, iterations), CancellationToken.None);
+
+    /// <summary>Whether a stored hash is the replacement of a hash of RabbitMQ, and so belongs to the same password.</summary>
+    public static async Task<bool> ReplacesAsync(string stored, RabbitMqHash weak, CancellationToken cancellation) =>
+        weak.IsUsable && PasswordHash.ReplacedSaltOf(stored) == weak.Salt
+        && await RunInTurnAsync(() => PasswordHash.Replaces(stored, weak), cancellation);
+
+    private static bool MatchesWeak(string password, string hash) =>
+        password.Length > 0 && RabbitMqHash.Parse(hash)?.Of(password) is { } made
+        && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(made.Stored), Encoding.UTF8.GetBytes(hash));
+
+    private static async Task<T> RunInTurnAsync<T>(Func<T> work, CancellationToken cancellation)
     {
         using RateLimitLease turn = await _turn.AcquireAsync(1, cancellation);
-        return await RunAsync(() => PasswordHash.Of(password, iterations));
+        return await RunAsync(work);
     }
 
     private static Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(

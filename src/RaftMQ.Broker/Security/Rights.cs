@@ -9,18 +9,35 @@ namespace RaftMQ.Broker.Security;
 /// <summary>
 /// What a user may do at one moment. Each check returns the missing right as text for the client, or null if permitted.
 /// </summary>
-internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts) : IRights
+/// <param name="Stored">The stored user; null for a built-in login, which may do everything.</param>
+internal readonly record struct Rights(string User, UserRole Role, Accounts Accounts, User? Stored) : IRights
 {
+    /// <summary>The usual pattern for all names.</summary>
+    public const string AllNames = ".*";
+
     /// <summary>The timeout of a pattern match. A match that times out denies access.</summary>
     private static readonly TimeSpan _matchTime = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Caches compiled patterns. An entry is evicted when its pattern is garbage-collected.</summary>
     private static readonly ConditionalWeakTable<string, Regex> _compiled = [];
 
+    /// <summary>Caches the patterns of topic permissions, with their variables replaced.</summary>
+    private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> _expanded = [];
+
     /// <summary>Resolves the id of a queue in which the checked operation settles messages; see <see cref="QueueIds"/>.</summary>
     public Func<uint, QueueName?>? SettledQueues { get; init; }
 
-    public bool MayPublishWithQueuePermission => Accounts.FindUser(User)?.Tags is null;
+    /// <summary>
+    /// Whether a topic permission that refuses a key is void, because its exchange has another type. Null if none is.
+    /// </summary>
+    public Func<TopicPermission, bool>? IsVoid { get; init; }
+
+    public bool MayPublishWithQueuePermission => Stored?.Tags is null;
+
+    public bool HasTopicPermissions => Stored is not null && Accounts.HasTopicPermissions(User);
+
+    /// <summary>See <see cref="UserRules.NeedsNoPermissions"/>.</summary>
+    public bool NeedsNoPermissions => Stored is null || UserRules.NeedsNoPermissions(Stored);
 
     /// <summary>Compiles a pattern.</summary>
     /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
@@ -31,12 +48,12 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
 
     public string? MissingVirtualHost(uint virtualHost) =>
-        Role == UserRole.Admin || Accounts.FindPermission(User, virtualHost) is not null ? null
+        NeedsNoPermissions || Accounts.FindPermission(User, virtualHost) is not null ? null
             : $"\"{User}\" has no permission in this virtual host";
 
     public string? Missing(Access access, string kind, uint virtualHost, ReadOnlyMemory<byte> utf8Name)
     {
-        if (Role == UserRole.Admin)
+        if (NeedsNoPermissions)
         {
             return null;
         }
@@ -56,11 +73,42 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
         return Matches(pattern, name) ? null : $"\"{User}\" has no {verb} permission for the {kind} \"{name}\"";
     }
 
+    public string? MissingTopic(Access access, uint virtualHost, Utf8Text exchange, Utf8Text routingKey)
+    {
+        if (!HasTopicPermissions || exchange.IsEmpty
+            || Accounts.FindTopicPermission(User, virtualHost, exchange.ToString()) is not { } topic)
+        {
+            return null;
+        }
+
+        TopicPermission patterns = _expanded.GetValue(
+            topic, static each => each with { Write = Expand(each.Write, each), Read = Expand(each.Read, each) });
+        (string verb, string pattern) = access == Access.Write ? ("write", patterns.Write) : ("read", patterns.Read);
+
+        // The text is RabbitMQ's.
+        return Matches(pattern, routingKey.ToString()) || IsVoid?.Invoke(topic) == true ? null
+            : $"{verb} access to topic '{routingKey}' in exchange '{exchange}' in vhost '{topic.VirtualHostName}' "
+                + $"refused for user '{User}'";
+    }
+
+    public string? MissingToSetPolicies(uint virtualHost) =>
+        Role < UserRole.Operator && UserRules.HasTag(Stored?.Tags, UserRules.Policymaker)
+            ? MissingVirtualHost(virtualHost)
+            : MissingRole(UserRole.Operator);
+
+    /// <summary>Replaces the variables of a topic pattern. As in RabbitMQ, an empty pattern matches only the empty key.</summary>
+    private static string Expand(string pattern, TopicPermission topic) => pattern.Length == 0 ? "^$" : pattern
+        .Replace("{username}", Literal(topic.User), StringComparison.Ordinal)
+        .Replace("{vhost}", Literal(topic.VirtualHostName), StringComparison.Ordinal);
+
+    /// <summary>Escapes a name. With its closing brace escaped, too, a name cannot contain a variable.</summary>
+    private static string Literal(string name) => Regex.Escape(name).Replace("}", @"\}", StringComparison.Ordinal);
+
     private static bool Matches(string pattern, string name)
     {
         try
         {
-            return pattern.Length > 0 && _compiled.GetValue(pattern, Compile).IsMatch(name);
+            return pattern == AllNames || (pattern.Length > 0 && _compiled.GetValue(pattern, Compile).IsMatch(name));
         }
         catch (Exception unusable) when (unusable is RegexMatchTimeoutException or ArgumentException)
         {

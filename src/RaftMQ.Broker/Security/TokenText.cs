@@ -19,18 +19,18 @@ public static class TokenText
     /// <summary>Creates a token with a random id and secret.</summary>
     /// <returns>The record that the cluster stores, and the text that the client gets.</returns>
     public static (Token Stored, string Text) Create(string user, DateTimeOffset expiresAt, string description) =>
-        Create("", user, expiresAt, description, passwordHash: null);
+        Create("", user, expiresAt, description, passwordVersion: null);
 
-    /// <summary>Creates a login token. Its hash includes the password hash, so a password change invalidates the token.</summary>
-    internal static (Token Stored, string Text) CreateForLogin(string user, DateTimeOffset expiresAt, string passwordHash) =>
-        Create(LoginIdPrefix, user, expiresAt, "login with a password", passwordHash);
+    /// <summary>Creates a login token. Its hash includes the version of the password, so a new password ends the token.</summary>
+    internal static (Token Stored, string Text) CreateForLogin(string user, DateTimeOffset expiresAt, long passwordVersion) =>
+        Create(LoginIdPrefix, user, expiresAt, "login with a password", passwordVersion);
 
     /// <summary>Whether an id belongs to one of the <see cref="LoginTokens"/>.</summary>
     internal static bool IsOfLogin(string id) => id.StartsWith(LoginIdPrefix, StringComparison.Ordinal);
 
-    /// <summary>The hash of the password that a token depends on; null for none.</summary>
-    internal static string? PasswordHashOf(Token token, Accounts accounts) =>
-        IsOfLogin(token.Id) ? accounts.FindUser(token.User)?.PasswordHash : null;
+    /// <summary>The version of the password that a token depends on; null for none.</summary>
+    internal static long? PasswordVersionOf(Token token, Accounts accounts) =>
+        IsOfLogin(token.Id) ? accounts.FindUser(token.User)?.PasswordVersion : null;
 
     /// <summary>Whether a text has the form of a token.</summary>
     internal static bool IsToken(string text) =>
@@ -40,7 +40,7 @@ public static class TokenText
     internal static Token? Find(string text, Accounts accounts) =>
         accounts.FindToken(text.Substring(Prefix.Length, IdLength)) is { } token
             && CryptographicOperations.FixedTimeEquals(
-                MemoryMarshal.AsBytes(HashOf(text + PasswordHashOf(token, accounts)).AsSpan()),
+                MemoryMarshal.AsBytes(HashOf(text + PasswordVersionOf(token, accounts)).AsSpan()),
                 MemoryMarshal.AsBytes(token.Hash.AsSpan()))
             ? token
             : null;
@@ -49,11 +49,11 @@ public static class TokenText
     internal static bool IsJwt(string text) => text.StartsWith("eyJ", StringComparison.Ordinal) && text.AsSpan().Count('.') == 2;
 
     private static (Token Stored, string Text) Create(
-        string idPrefix, string user, DateTimeOffset expiresAt, string description, string? passwordHash)
+        string idPrefix, string user, DateTimeOffset expiresAt, string description, long? passwordVersion)
     {
         string id = idPrefix + RandomNumberGenerator.GetHexString(IdLength - idPrefix.Length, lowercase: true);
         string text = $"{Prefix}{id}_{RandomNumberGenerator.GetHexString(SecretLength, lowercase: true)}";
-        return (new Token(id, user, HashOf(text + passwordHash), expiresAt.ToUnixTimeMilliseconds(), description), text);
+        return (new Token(id, user, HashOf(text + passwordVersion), expiresAt.ToUnixTimeMilliseconds(), description), text);
     }
 
     private static string HashOf(string text) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(text)));

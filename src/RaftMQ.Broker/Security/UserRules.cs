@@ -14,8 +14,17 @@ public static class UserRules
     /// <summary>The maximum length of a password, in characters.</summary>
     public const int MaxPasswordLength = 256;
 
+    /// <summary>RabbitMQ's tag for the role admin.</summary>
+    public const string Administrator = "administrator";
+
     /// <summary>RabbitMQ's tag that lets a user publish with the <c>user_id</c> of another user.</summary>
     public const string Impersonator = "impersonator";
+
+    /// <summary>RabbitMQ's tag that lets a user change the policies of the virtual hosts in which it has a permission.</summary>
+    public const string Policymaker = "policymaker";
+
+    /// <summary>The maximum length of a password that is set through the management API, in characters.</summary>
+    private const int MaxImportedPasswordLength = 2_048;
 
     /// <summary>The names of the roles, indexed by their enum values.</summary>
     public static IReadOnlyList<string> RoleNames { get; } = ["none", "monitor", "operator", "admin"];
@@ -23,21 +32,30 @@ public static class UserRules
     /// <summary>The name of a role.</summary>
     public static string NameOf(UserRole role) => RoleNames[(int)role];
 
+    /// <summary>
+    /// Whether a user may use all virtual hosts without permissions. That is true for an administrator of <c>/v1</c>. An
+    /// administrator who has got tags through the management API needs permissions, as in RabbitMQ.
+    /// </summary>
+    public static bool NeedsNoPermissions(User user) => user is { Role: UserRole.Admin, Tags: null };
+
+    /// <summary>The permission for all names of a virtual host.</summary>
+    public static Permission Everything(string user, uint virtualHost) =>
+        new(user, virtualHost, Rights.AllNames, Rights.AllNames, Rights.AllNames);
+
     /// <summary>Requires a name that a stored user may have.</summary>
     /// <exception cref="ProblemException">The name is not allowed.</exception>
     public static void RequireName(string name)
     {
-        if (name == Login.Guest.User || name == CertificateLogin.NodeName)
+        if (name == CertificateLogin.NodeName)
         {
             throw Refused("user", $"the user \"{name}\" is built in and cannot be changed", "choose another name");
         }
 
-        // HTTP's Basic scheme ends the name at a colon (RFC 7617, section 2).
-        if (!QueueName.Of(name).IsValid || name.Contains(':') || name is "." or "..")
+        if (!QueueName.Of(name).IsValid || name is "." or "..")
         {
             throw Refused(
                 "user", "the name of the user is not allowed",
-                $"use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters and colons");
+                $"use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters");
         }
     }
 
@@ -50,16 +68,41 @@ public static class UserRules
         RequirePattern("read", permission.Read);
     }
 
-    internal static void RequirePassword(string password, int minLength)
+    /// <summary>Requires a valid name of an exchange, and two valid patterns.</summary>
+    /// <exception cref="ProblemException">The name or a pattern is not valid.</exception>
+    public static void RequirePatterns(TopicPermission permission)
     {
-        if ((password.Length > 0 && password.Length < minLength) || password.Length > MaxPasswordLength
-            || password.Contains('\0') || TokenText.IsToken(password) || TokenText.IsJwt(password))
+        if (Encoding.UTF8.GetByteCount(permission.Exchange) > QueueName.MaxBytes)
+        {
+            throw Refused("exchange", "the name of the exchange is too long", $"use at most {QueueName.MaxBytes} bytes");
+        }
+
+        RequirePattern("write", permission.Write);
+        RequirePattern("read", permission.Read);
+    }
+
+    /// <summary>Requires that the password or its hash can be stored.</summary>
+    /// <exception cref="ProblemException">The password or the hash is not allowed.</exception>
+    public static void RequirePassword(UserChanges changes)
+    {
+        (int min, int max) = changes.AllowsShortPassword ? (1, MaxImportedPasswordLength)
+            : (MinPasswordLength, MaxPasswordLength);
+        if (changes.Password is { Length: > 0 } password && (password.Length < min || password.Length > max
+            || password.Contains('\0') || TokenText.IsToken(password) || TokenText.IsJwt(password)))
         {
             throw Refused(
                 "password", "the password is not allowed",
-                $"use {minLength} to {MaxPasswordLength} characters, without NUL and not in the form of a token");
+                $"use {min} to {max} characters, without NUL and not in the form of a token");
+        }
+
+        if (changes.PasswordHash is { Length: > 0 } hash && (Encoding.UTF8.GetByteCount(hash) > byte.MaxValue
+            || !(PasswordHash.IsValid(hash) || RabbitMqHash.Parse(hash) is { })))
+        {
+            throw Refused("password_hash", "the hash of the password is too long or damaged", "send the field password instead");
         }
     }
+
+    internal static bool HasTag(string? tags, string tag) => tags?.Split(',').Contains(tag) == true;
 
     private static void RequirePattern(string field, string pattern)
     {

@@ -2,7 +2,6 @@ using RaftMQ.Broker.Publishing;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
@@ -21,12 +20,13 @@ public sealed partial class BrokerSession
     private const int ExchangeCacheMs = 1_000;
 
     /// <summary>
-    /// Caches the exchanges and queues that the client may publish to. The cache is cleared when <see cref="_rightsVersion"/>
-    /// changes. A cache hit needs no pattern match and no allocation.
+    /// Caches the exchanges that the client may publish to, with the routing key if that matters. The cache is cleared when
+    /// <see cref="_rightsVersion"/> changes. A cache hit needs no pattern match and no allocation.
     /// </summary>
-    private HashSet<(Utf8Text Exchange, Utf8Text Queue)>? _permitted;
+    private HashSet<(Utf8Text Exchange, Utf8Text Key)>? _permitted;
     private long _rightsVersion = -1;
-    private bool _isAdmin;
+    private bool _mayPublishAnything;
+    private bool _hasTopicPermissions;
 
     /// <summary>
     /// Caches the name hashes of existing exchanges. A hash collision is harmless, because the engine refuses a message to a
@@ -49,11 +49,14 @@ public sealed partial class BrokerSession
         ArgumentOutOfRangeException.ThrowIfNotEqual(message.VirtualHost, VirtualHost.Id);
         if (Caller.RightsVersion is var version && version != _rightsVersion)
         {
-            (_rightsVersion, _isAdmin) = (version, Caller.Role == UserRole.Admin);
+            _rightsVersion = version;
+            (_mayPublishAnything, _hasTopicPermissions) = (Caller.MayPublishAnything(VirtualHost.Id), Caller.HasTopicPermissions);
             _permitted?.Clear();
         }
 
-        return _isAdmin || _permitted?.Contains(TargetOf(message)) == true
+        // The cache does not know the keys in CC and BCC, which a topic permission restricts, too.
+        return _mayPublishAnything
+            || (!(_hasTopicPermissions && message.HasMoreKeys) && _permitted?.Contains(TargetOf(message)) == true)
             ? RequireExchangeAsync(new Utf8Text(message.Content.Exchange))
             : CheckNewTargetAsync(message);
     }
@@ -63,10 +66,11 @@ public sealed partial class BrokerSession
     /// </summary>
     public void ForgetExchanges() => _exchanges?.Clear();
 
-    private static (Utf8Text Exchange, Utf8Text Queue) TargetOf(in NewMessage message) =>
+    private (Utf8Text Exchange, Utf8Text Key) TargetOf(in NewMessage message) =>
     (
         new(message.Content.Exchange),
-        new(message.Content.Exchange.IsEmpty && !message.HasMoreKeys ? message.Content.RoutingKey : default));
+        new(_hasTopicPermissions || (message.Content.Exchange.IsEmpty && !message.HasMoreKeys) ? message.Content.RoutingKey
+            : default));
 
     private async ValueTask CheckNewTargetAsync(NewMessage message)
     {
@@ -76,8 +80,8 @@ public sealed partial class BrokerSession
             _permitted.Clear();
         }
 
-        (Utf8Text exchange, Utf8Text queue) = TargetOf(message);
-        _permitted.Add((new(exchange.Bytes.ToArray()), new(queue.Bytes.ToArray())));
+        (Utf8Text exchange, Utf8Text key) = TargetOf(message);
+        _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray())));
         await RequireExchangeAsync(exchange);
     }
 

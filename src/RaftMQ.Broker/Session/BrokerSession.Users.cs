@@ -1,6 +1,8 @@
 using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
@@ -8,8 +10,19 @@ namespace RaftMQ.Broker;
 
 public sealed partial class BrokerSession
 {
-    /// <summary>Whether the guest may log in on this node from at least one address.</summary>
-    public bool IsGuestEnabled => _broker.Options.Guest != GuestAccess.Off;
+    /// <summary>Whether this node has the built-in guest, and lets it log in from at least one address.</summary>
+    public bool HasBuiltInGuest(Accounts accounts) =>
+        _broker.Options.Guest is GuestAccess.Loopback or GuestAccess.Anywhere && !accounts.HasHadGuest;
+
+    /// <summary>
+    /// Requires the role admin, and lets the session do everything from now on, whatever happens to its user. This is for one
+    /// request that takes many steps: an import may change the password, the tags or the permissions of the importing user.
+    /// </summary>
+    public async Task KeepAdminRightsAsync()
+    {
+        await Caller.RequireAsync(UserRole.Admin, Aborted);
+        Caller = new Caller(_broker, Caller.Login with { KeepsAdminRights = true }, Caller.Address);
+    }
 
     /// <summary>All users, permissions and tokens. Needs the role admin.</summary>
     public async Task<Accounts> GetAccountsAsync()
@@ -30,28 +43,31 @@ public sealed partial class BrokerSession
             isLarge: false);
     }
 
-    /// <summary>Creates or changes a user. If a short password is accepted, the audit log records that.</summary>
+    /// <summary>
+    /// Creates or changes a user. If nothing would change, nothing is written, and the logins of the user stay valid. If a short
+    /// password is accepted, the audit log records that.
+    /// </summary>
     /// <returns>Whether the user is new.</returns>
     public async Task<bool> SetUserAsync(string name, UserChanges changes, UserCondition condition = UserCondition.Always)
     {
         // Hashing is expensive, so check the permission first.
         await Caller.RequireAsync(UserRole.Admin, Aborted);
-        string? hash = changes.Password;
-        if (changes.Password is { } password)
-        {
-            UserRules.RequirePassword(password, changes.AllowsShortPassword ? 1 : UserRules.MinPasswordLength);
-            hash = password.Length == 0 ? "" : await _broker.Passwords.HashAsync(password, Aborted);
-        }
-
+        UserRules.RequirePassword(changes);
+        User? former = (await GetAccountsToChangeAsync(name)).FindUser(name);
         var set = new SetUser(name, condition)
         {
             Role = changes.Role,
             Tags = changes.Tags,
             Limits = changes.Limits,
-            PasswordHash = hash,
+            PasswordHash = await NewHashAsync(former, changes),
         };
-        bool isNew = (await ChangeAccountsAsync(set, name)).Reply.Declared.IsNew;
-        if (changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
+        if (condition is UserCondition.Always or UserCondition.IfExists && set.ApplyTo(former) == former)
+        {
+            return false;
+        }
+
+        bool isNew = (await ExecuteAsync(set, name)).Reply.Declared.IsNew;
+        if (set.PasswordHash is not null && changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
             _broker.Audit.RecordShortPassword(name);
         }
@@ -59,20 +75,56 @@ public sealed partial class BrokerSession
         return isNew;
     }
 
-    /// <summary>Deletes a user with its permissions and tokens.</summary>
-    public Task DeleteUserAsync(string name) => ChangeAccountsAsync(new DeleteUser(name), name);
+    /// <summary>Deletes a user with its permissions and tokens. The built-in guest does not come back.</summary>
+    public async Task DeleteUserAsync(string name)
+    {
+        if (name == User.Guest && Caller.Login.User == name
+            && !(await GetAccountsAsync()).Users.Any(user => user.Role == UserRole.Admin && user.Name != name))
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the user guest is the only administrator", "create another administrator first"));
+        }
+
+        await GetAccountsToChangeAsync(name);
+        await ExecuteAsync(new DeleteUser(name), name);
+    }
 
     /// <summary>Sets what a user may do in a virtual host. A pattern that is not a valid regular expression is refused.</summary>
     /// <returns>Whether the user had no permission in this virtual host before.</returns>
     public async Task<bool> SetPermissionAsync(Permission permission)
     {
         UserRules.RequirePatterns(permission);
-        return (await ChangeAccountsAsync(new SetPermission(permission), permission.User)).Reply.Declared.IsNew;
+        (string user, uint host) = (permission.User, permission.VirtualHost);
+        if (permission == UserRules.Everything(User.Guest, host) && HasBuiltInGuest(await GetAccountsAsync()))
+        {
+            return false;
+        }
+
+        return (await GetAccountsToChangeAsync(user)).FindPermission(user, host) != permission
+            && (await ExecuteAsync(new SetPermission(permission), user)).Reply.Declared.IsNew;
     }
 
     /// <summary>Removes a user's access to a virtual host.</summary>
-    public Task DeletePermissionAsync(string user, uint virtualHost) =>
-        ChangeAccountsAsync(new DeletePermission(user, virtualHost), user);
+    public async Task DeletePermissionAsync(string user, uint virtualHost)
+    {
+        await GetAccountsToChangeAsync(user);
+        await ExecuteAsync(new DeletePermission(user, virtualHost), user);
+    }
+
+    /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>
+    /// <returns>Whether the user had no topic permission for this exchange before.</returns>
+    public async Task<bool> SetTopicPermissionAsync(TopicPermission permission)
+    {
+        UserRules.RequirePatterns(permission);
+        (string user, uint host, string exchange, string write, string read) = permission;
+        TopicPermission? former = (await GetAccountsToChangeAsync(user)).FindTopicPermission(user, host, exchange);
+        return (former?.Write, former?.Read) != (write, read)
+            && (await ExecuteAsync(new SetTopicPermission(permission), user)).Reply.Declared.IsNew;
+    }
+
+    /// <summary>Removes the topic permission of a user for an exchange, or for all exchanges if the name is null.</summary>
+    public Task DeleteTopicPermissionAsync(string user, uint virtualHost, string? exchange) =>
+        ChangeAccountsAsync(new DeleteTopicPermission(user, virtualHost, exchange), user);
 
     /// <summary>Creates a token with which a program logs in as a user. The cluster stores only the hash of its text.</summary>
     public async Task<(Token Stored, string Text)> CreateTokenAsync(string user, string description, TimeSpan lifetime)
@@ -122,6 +174,52 @@ public sealed partial class BrokerSession
         }));
     }
 
+    /// <summary>
+    /// Reads the accounts before a user is changed. The built-in guest cannot change, so it is first stored as it is: as an
+    /// administrator with its password, and with all permissions in the virtual hosts that exist.
+    /// </summary>
+    private async Task<Accounts> GetAccountsToChangeAsync(string user)
+    {
+        Accounts accounts = await GetAccountsAsync();
+        if (user != User.Guest || !HasBuiltInGuest(accounts))
+        {
+            return accounts;
+        }
+
+        // The tag comes last. Until then the guest needs no permissions, so its connections stay open.
+        string hash = await _broker.Passwords.HashAsync(User.Guest, Aborted);
+        var store = new SetUser(user, UserCondition.IfNew) { Role = UserRole.Admin, PasswordHash = hash };
+        Explain unlessRaced = (in result) =>
+            result.Reply.Refusal is Refusal.UserExists or Refusal.NoSuchVirtualHost ? null : Usual(user)(result);
+        if ((await ExecuteAsync(store, unlessRaced)).Reply.Declared.IsNew)
+        {
+            foreach ((VirtualHostInfo host, _) in await ListVirtualHostsAsync(isForResponse: false))
+            {
+                await ExecuteAsync(new SetPermission(UserRules.Everything(user, host.Id)), unlessRaced);
+            }
+
+            await ExecuteAsync(new SetUser(user, UserCondition.IfExists) { Tags = UserRules.Administrator }, user);
+        }
+
+        return await GetAccountsAsync();
+    }
+
+    /// <summary>The hash to store; null if the user keeps its password, or has the new password already.</summary>
+    private async Task<string?> NewHashAsync(User? former, UserChanges changes)
+    {
+        string stored = former?.PasswordHash ?? "";
+        if (changes.Password is { Length: > 0 } password)
+        {
+            return PasswordHash.IsValid(stored) && await _broker.Passwords.VerifyAsync(former, password) ? null
+                : await _broker.Passwords.HashAsync(password, Aborted);
+        }
+
+        string? hash = changes.Password ?? changes.PasswordHash;
+        bool isSame = hash is null || hash == former?.PasswordHash
+            || (RabbitMqHash.Parse(hash) is { } weak && await Passwords.ReplacesAsync(stored, weak, Aborted));
+        return isSame ? null : hash;
+    }
+
     private async Task<OperationResult> ChangeAccountsAsync<T>(T operation, string user)
         where T : IOperation
     {
@@ -139,6 +237,12 @@ public sealed class UserChanges
 
     /// <summary>The password in plain text; empty to remove the password.</summary>
     public string? Password { get; init; }
+
+    /// <summary>
+    /// Instead of the password: a hash of <see cref="Security.PasswordHash"/>, or a <see cref="RabbitMqHash.Stored"/>. Empty to
+    /// remove the password.
+    /// </summary>
+    public string? PasswordHash { get; init; }
 
     /// <summary>Whether the password may be shorter than <see cref="UserRules.MinPasswordLength"/>, as in RabbitMQ.</summary>
     public bool AllowsShortPassword { get; init; }

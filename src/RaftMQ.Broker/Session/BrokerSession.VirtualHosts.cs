@@ -43,10 +43,29 @@ public sealed partial class BrokerSession
     /// <param name="defaultQueueType">The default queue type of the virtual host. Classic or quorum is also applied to an
     /// existing virtual host. Null keeps the current type.</param>
     /// <returns>Whether the virtual host is new.</returns>
-    public async Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null)
+    public Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null) =>
+        SetVirtualHostAsync(name, new VirtualHostChanges(defaultQueueType), key);
+
+    /// <summary>
+    /// Creates or changes a virtual host. As in RabbitMQ, the creator gets all permissions in it, if the creator needs any.
+    /// </summary>
+    /// <returns>Whether the virtual host is new.</returns>
+    public async Task<bool> SetVirtualHostAsync(string name, VirtualHostChanges changes, string? key = null)
     {
-        var create = new CreateVirtualHost(Utf8Text.Of(name)) { DefaultQueueType = defaultQueueType ?? QueueType.Native };
-        return (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply.Declared.IsNew;
+        var create = new CreateVirtualHost(Utf8Text.Of(name))
+        {
+            DefaultQueueType = changes.DefaultQueueType ?? QueueType.Native,
+            Description = changes.Description,
+            Tags = changes.Tags,
+        };
+        RequestResult reply = (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply;
+        if (reply is { Declared.IsNew: true, IsDuplicate: false }
+            && _broker.Accounts.Latest.FindUser(Caller.Login.User) is { } creator && !UserRules.NeedsNoPermissions(creator))
+        {
+            await SetPermissionAsync(UserRules.Everything(creator.Name, reply.Declared.Id));
+        }
+
+        return reply.Declared.IsNew;
     }
 
     /// <summary>Deletes a virtual host, and waits until the cluster has removed all its contents.</summary>
@@ -139,6 +158,12 @@ public sealed partial class BrokerSession
         _ => Usual(name)(result),
     };
 }
+
+/// <summary>Changes of a virtual host. A null member keeps its value.</summary>
+/// <param name="DefaultQueueType">Classic or quorum.</param>
+/// <param name="Description">See <see cref="VirtualHostInfo.Description"/>.</param>
+/// <param name="Tags">See <see cref="VirtualHostInfo.Tags"/>.</param>
+public sealed record VirtualHostChanges(QueueType? DefaultQueueType = null, string? Description = null, string? Tags = null);
 
 /// <summary>One limit of a virtual host or of a user.</summary>
 /// <param name="Name">For example <c>maxQueues</c>.</param>

@@ -41,7 +41,7 @@ internal sealed record LimitUse(
     public static LimitUse[] OfCluster(QueueEngine queues)
     {
         var users = new Lazy<ILookup<ulong, string>>(
-            () => queues.Accounts.Users.Select(user => user.Name).Append(Login.Guest.User).ToLookup(User.TagOf));
+            () => queues.Accounts.Users.Select(user => user.Name).Union([Login.Guest.User]).ToLookup(User.TagOf));
         return [.. queues.VirtualHosts().SelectMany(_ => ResourceRow.OfEngine, (host, row) => Of(queues, host, row, users))
             .OfType<LimitUse>()];
     }

@@ -85,6 +85,10 @@ internal sealed class LimitRoutes(HttpService service)
         return changes;
     }
 
+    /// <summary>Reads the field <c>limits</c> of a user. As in RabbitMQ, limits that it does not name stay.</summary>
+    public static ResourceLimits ReadOfUser(ManagementFields limits) => limits.Names().Aggregate(
+        ResourceLimits.None, (all, name) => all.With(RowOf(ResourceRow.OfUser, name).Resource, ValueOf(limits, name)));
+
     private static string NameOf(ResourceRow row) => JsonNamingPolicy.KebabCaseLower.ConvertName(row.LimitName);
 
     private static ResourceRow RowOf(IReadOnlyList<ResourceRow> rows, string name) =>

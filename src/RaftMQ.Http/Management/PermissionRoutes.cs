@@ -5,78 +5,155 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary><c>/api/permissions</c>: what users may do in virtual hosts.</summary>
+/// <summary><c>/api/permissions</c> and <c>/api/topic-permissions</c>: what users may do in virtual hosts.</summary>
 internal sealed class PermissionRoutes(HttpService service)
 {
     private const string OfOneUser = "/permissions/{vhost}/{user}";
-    private const string AllNames = ".*";
+    private const string TopicsOfOneUser = "/topic-permissions/{vhost}/{user}";
+    private const string Exchange = "exchange";
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        foreach (string path in new[] { "/permissions", "/users/{user}/permissions", "/vhosts/{vhost}/permissions" })
+        foreach (string prefix in new[] { "", "/users/{user}", "/vhosts/{vhost}" })
         {
-            routes.MapRead(path, async context =>
-                await ManagementResponse.SendAsync(
-                    context, await FindAsync(context), each => (string)each["user"]!, each => each))
+            routes.MapRead($"{prefix}/permissions", async context => await SendAsync(context, await FindAsync(context)))
                 .Requires(Requirement.Admin);
+            routes.MapRead($"{prefix}/topic-permissions", async context =>
+                await SendAsync(context, await FindTopicsAsync(context))).Requires(Requirement.Admin);
         }
 
         routes.MapRead(OfOneUser, async context => ManagementResponse.Write(
-            context, (await FindAsync(context)).FirstOrDefault() ?? throw ManagementPaths.NotFound("no such permission")))
-            .Requires(Requirement.Admin);
+            context, (await FindAsync(context)).FirstOrDefault() ?? throw NoSuchPermission())).Requires(Requirement.Admin);
         routes.MapPut(OfOneUser, PutAsync).Requires(Requirement.Admin);
         routes.MapDelete(OfOneUser, DeleteAsync).Requires(Requirement.Admin);
+        foreach (string path in new[] { TopicsOfOneUser, TopicsOfOneUser + "/{exchange}" })
+        {
+            routes.MapRead(path, async context => await SendAsync(context, await RequireTopicsAsync(context)))
+                .Requires(Requirement.Admin);
+            routes.MapPut(path, PutTopicAsync).Requires(Requirement.Admin);
+            routes.MapDelete(path, DeleteTopicsAsync).Requires(Requirement.Admin);
+        }
     }
 
-    /// <summary>The permissions, filtered by the user and the virtual host if the path names them.</summary>
+    /// <summary>Reads and validates a permission of a request or a definitions file. Changes nothing.</summary>
+    /// <exception cref="ProblemException">A pattern is missing or not valid.</exception>
+    public static Permission Read(string user, uint virtualHost, ManagementFields fields)
+    {
+        var permission = new Permission(
+            user, virtualHost, fields.Required("configure"), fields.Required("write"), fields.Required("read"));
+        UserRules.RequirePatterns(permission);
+        return permission;
+    }
+
+    /// <summary>Reads and validates a topic permission of a request or a definitions file. Changes nothing.</summary>
+    /// <param name="exchange">The exchange, if the path of the request names it.</param>
+    /// <exception cref="ProblemException">A field is missing or not valid.</exception>
+    public static TopicPermission ReadTopic(string user, uint virtualHost, ManagementFields fields, string? exchange = null)
+    {
+        var permission = new TopicPermission(
+            user, virtualHost, exchange ?? fields.Required(Exchange), fields.Required("write"), fields.Required("read"));
+        UserRules.RequirePatterns(permission);
+        return permission;
+    }
+
+    /// <summary>
+    /// The permissions for a definitions file. An administrator of <c>/v1</c> needs none here, but needs them in RabbitMQ, and so
+    /// gets all permissions in each virtual host.
+    /// </summary>
+    public static IEnumerable<Permission> ToExport(Accounts accounts, IEnumerable<uint> hosts) => accounts.Permissions.Concat(
+        from user in accounts.Users.Where(UserRules.NeedsNoPermissions)
+        from host in hosts
+        where accounts.FindPermission(user.Name, host) is null
+        select UserRules.Everything(user.Name, host));
+
+    public static JsonObject Describe(Permission permission, string hostName) => new()
+    {
+        ["user"] = permission.User,
+        ["vhost"] = hostName,
+        ["configure"] = permission.Configure,
+        ["write"] = permission.Write,
+        ["read"] = permission.Read,
+    };
+
+    public static JsonObject Describe(TopicPermission permission) => new()
+    {
+        ["user"] = permission.User,
+        ["vhost"] = permission.VirtualHostName,
+        [Exchange] = permission.Exchange,
+        ["write"] = permission.Write,
+        ["read"] = permission.Read,
+    };
+
+    private static Task SendAsync(HttpContext context, IEnumerable<JsonObject> permissions) =>
+        ManagementResponse.SendAsync(context, permissions, each => (string)each["user"]!, each => each);
+
+    private static ProblemException NoSuchPermission() => ManagementPaths.NotFound("no such permission");
+
+    private static string? InPath(HttpContext context, string name) =>
+        context.Request.RouteValues.ContainsKey(name) ? context.RouteText(name) : null;
+
+    /// <summary>The accounts, and the user and the virtual hosts that the path selects. A null user selects all users.</summary>
+    private static async Task<(Accounts Accounts, string? User, Dictionary<uint, string> Hosts)> SelectAsync(HttpContext context)
+    {
+        var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => $"{host.Name}");
+        Accounts accounts = await context.Session().GetAccountsAsync();
+        string? user = InPath(context, "user");
+        return user is null || accounts.FindUser(user) is not null
+            || (user == User.Guest && context.Session().HasBuiltInGuest(accounts))
+            ? (accounts, user, hosts)
+            : throw new ProblemException(Outcomes.NoSuchUser(user));
+    }
+
     private static async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
-        HashSet<uint> wanted = [.. (await context.HostsAsync()).Select(host => host.Id)];
-        (Accounts accounts, Dictionary<uint, string> hosts) = await context.Session().GetAccountsWithHostsAsync();
-        string? user = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
-        if (user is not null && accounts.FindUser(user) is null && !IsGuest(context, user))
-        {
-            throw new ProblemException(Outcomes.NoSuchUser(user));
-        }
-
-        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => context.Session().IsGuestEnabled)
-            .Select(host => new Permission(Login.Guest.User, host, AllNames, AllNames, AllNames));
+        (Accounts accounts, string? user, Dictionary<uint, string> hosts) = await SelectAsync(context);
+        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => context.Session().HasBuiltInGuest(accounts))
+            .Select(host => UserRules.Everything(User.Guest, host));
         return accounts.Permissions.Concat(ofGuest)
-            .Where(permission => wanted.Contains(permission.VirtualHost) && (user is null || permission.User == user))
-            .Select(permission => new JsonObject
-            {
-                ["user"] = permission.User,
-                ["vhost"] = hosts[permission.VirtualHost],
-                ["configure"] = permission.Configure,
-                ["write"] = permission.Write,
-                ["read"] = permission.Read,
-            });
+            .Where(each => hosts.ContainsKey(each.VirtualHost) && each.User == (user ?? each.User))
+            .Select(each => Describe(each, hosts[each.VirtualHost]));
     }
+
+    private static async Task<IEnumerable<JsonObject>> FindTopicsAsync(HttpContext context)
+    {
+        (Accounts accounts, string? user, Dictionary<uint, string> hosts) = await SelectAsync(context);
+        string? exchange = InPath(context, Exchange);
+        return accounts.TopicPermissions
+            .Where(each => hosts.ContainsKey(each.VirtualHost) && each.User == (user ?? each.User))
+            .Where(each => each.Exchange == (exchange ?? each.Exchange))
+            .Select(Describe);
+    }
+
+    private static async Task<JsonObject[]> RequireTopicsAsync(HttpContext context) =>
+        (await FindTopicsAsync(context)).ToArray() is [_, ..] found ? found : throw NoSuchPermission();
 
     private async Task PutAsync(HttpContext context)
     {
-        uint host = (await context.HostAsync()).Id;
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        var permission = new Permission(
-            context.RouteText("user"), host, fields.Required("configure"), fields.Required("write"),
-            fields.Required("read"));
-        if (IsGuest(context, permission.User) && permission is { Configure: AllNames, Write: AllNames, Read: AllNames })
-        {
-            // Nothing to store: the guest has all permissions already.
-            ManagementResponse.Done(context);
-            return;
-        }
-
-        UserRules.RequireName(permission.User);
+        (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
+        Permission permission = Read(user, host, await ManagementFields.ReadAsync(service, context));
         ManagementResponse.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
     }
 
-    private async Task DeleteAsync(HttpContext context)
+    private static async Task DeleteAsync(HttpContext context)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
         await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Id);
         ManagementResponse.Done(context);
     }
 
-    private static bool IsGuest(HttpContext context, string user) => context.Session().IsGuestEnabled && user == Login.Guest.User;
+    private async Task PutTopicAsync(HttpContext context)
+    {
+        (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
+        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        TopicPermission permission = ReadTopic(user, host, fields, InPath(context, Exchange));
+        ManagementResponse.Done(context, isNew: await context.Session().SetTopicPermissionAsync(permission));
+    }
+
+    private static async Task DeleteTopicsAsync(HttpContext context)
+    {
+        await RequireTopicsAsync(context);
+        await context.Session().DeleteTopicPermissionAsync(
+            context.RouteText("user"), (await context.HostAsync()).Id, InPath(context, Exchange));
+        ManagementResponse.Done(context);
+    }
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
@@ -12,8 +13,17 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed class UserRoutes(HttpService service)
 {
+    /// <summary>The field of an exported user for a hash that RabbitMQ cannot read.</summary>
+    private const string OwnHash = "raftmq_password_hash";
+
+    /// <summary>The field that marks an exported user who has a role but no tags, as a user of <c>/v1</c>.</summary>
+    private const string IsNative = "raftmq_native";
+
+    private const string HashField = "password_hash";
+    private const string AlgorithmField = "hashing_algorithm";
+
     /// <summary>The tag of each role, indexed by the role's enum value.</summary>
-    private static readonly string[] _tags = ["management", "monitoring", "operator", "administrator"];
+    private static readonly string[] _tags = ["management", "monitoring", "operator", UserRules.Administrator];
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -23,83 +33,186 @@ internal sealed class UserRoutes(HttpService service)
             ManagementResponse.Write(context, Describe(caller.Login.User, caller.Role ?? UserRole.None, caller.Tags));
             return Task.CompletedTask;
         }).Requires(Requirement.User);
-        routes.MapRead("/users", async context =>
-            await ManagementResponse.SendAsync(context, await AllAsync(context), user => user.Name, Describe))
-            .Requires(Requirement.Admin);
+        routes.MapRead("/users", ListAsync).Requires(Requirement.Admin);
+        routes.MapRead("/users/without-permissions", ListWithoutPermissionsAsync).Requires(Requirement.Admin);
+        routes.MapPost("/users/bulk-delete", DeleteManyAsync).Requires(Requirement.Admin);
         routes.MapRead("/users/{user}", GetAsync).Requires(Requirement.Admin);
         routes.MapPut("/users/{user}", PutAsync).Requires(Requirement.Admin);
         routes.MapDelete("/users/{user}", DeleteAsync).Requires(Requirement.Admin);
     }
 
-    private static async Task<IEnumerable<User>> AllAsync(HttpContext context)
+    /// <summary>Reads and validates a user of a request or a definitions file. Changes nothing.</summary>
+    /// <param name="warn">Gets a text for each value that is accepted but will not work as its author expects.</param>
+    /// <param name="rabbitVersion">The <c>rabbit_version</c> of the file, which decides the default hash algorithm.</param>
+    /// <exception cref="ProblemException">The user cannot be stored.</exception>
+    public static UserChanges Read(string name, ManagementFields fields, Action<string> warn, string? rabbitVersion = null)
     {
-        Accounts accounts = await context.Session().GetAccountsAsync();
-        return context.Session().IsGuestEnabled
-            ? accounts.Users.Append(new User(Login.Guest.User, UserRole.Admin, ""))
-            : accounts.Users;
-    }
+        UserRules.RequireName(name);
+        string[]? tags = fields.Words("tags")
+            ?? (fields.OptionalFlag(UserRules.Administrator) is { } isAdmin ? isAdmin ? [UserRules.Administrator] : [] : null);
+        string? password = fields.Text("password");
+        string? hash = ReadHash(fields, rabbitVersion);
+        if (password is not (null or "") && hash is not (null or ""))
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, "there are a password and a password_hash", "send only one"));
+        }
 
-    private async Task GetAsync(HttpContext context)
-    {
-        string name = context.RouteText("user");
-        User? user = (await AllAsync(context)).FirstOrDefault(each => each.Name == name);
-        ManagementResponse.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
-    }
-
-    private async Task PutAsync(HttpContext context)
-    {
-        string name = RoutePaths.UserName(context.RouteText("user"));
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        string? hash = fields.Text("password_hash");
-        string? password = fields.Text("password") ?? (hash is null or "" ? hash : throw new ProblemException(Problem.Of(
-            Reason.BadValue, "the password hashes of RabbitMQ are too weak to be accepted", "send the field password")));
-        string[]? tags = fields.Words("tags");
         var changes = new UserChanges
         {
             Role = tags?.Select(RoleOf).DefaultIfEmpty().Max(),
-            Tags = tags is null ? null : Join(tags),
-            Password = password,
+            Tags = tags is null || fields.Flag(IsNative) ? null : JoinTags(tags),
+            Password = hash is null or "" ? password : null,
+            PasswordHash = hash,
             AllowsShortPassword = true,
+            Limits = LimitRoutes.ReadOfUser(fields.Object("limits")),
         };
-        ManagementResponse.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
-        if (password?.Length is > 0 and < UserRules.MinPasswordLength)
+        UserRules.RequirePassword(changes);
+        foreach (string warning in WarningsOf(name, changes, tags ?? [], fields))
         {
-            ManagementResponse.Warn(context, $"the password has fewer than {UserRules.MinPasswordLength} characters");
+            warn(warning);
         }
 
-        if (tags?.Except([.. _tags, UserRules.Impersonator]).ToArray() is [_, ..] idle)
-        {
-            ManagementResponse.Warn(context, $"these tags have no effect: {string.Join(", ", idle)}");
-        }
+        return changes;
     }
 
-    private static string Join(string[] tags) =>
+    /// <summary>Describes a user. Only a hash of RabbitMQ is shown; for other users, <c>password_hash</c> is empty.</summary>
+    public static JsonObject Describe(User user)
+    {
+        JsonObject described = Describe(user.Name, user.Role, user.Tags);
+        var hash = RabbitMqHash.Parse(user.PasswordHash);
+        described[HashField] = hash?.Base64 ?? "";
+        described[AlgorithmField] = hash?.Algorithm ?? RabbitMqHash.Sha256;
+        described["limits"] = LimitRoutes.Describe(user.Limits);
+        return described;
+    }
+
+    /// <summary>Describes a stored user for a definitions file, with the fields that only RaftMQ reads.</summary>
+    public static JsonObject Export(User user)
+    {
+        JsonObject described = Describe(user);
+        if (HasOwnHash(user))
+        {
+            described[OwnHash] = user.PasswordHash;
+        }
+
+        if (user.Tags is null)
+        {
+            described[IsNative] = true;
+        }
+
+        return described;
+    }
+
+    /// <summary>Whether the user has a password that RabbitMQ cannot import.</summary>
+    public static bool HasOwnHash(User user) => PasswordHash.IsValid(user.PasswordHash);
+
+    /// <summary>Joins the tags of a user or a virtual host, as they are stored.</summary>
+    /// <exception cref="ProblemException">The tags cannot be stored.</exception>
+    public static string JoinTags(string[] tags) =>
         string.Join(',', tags) is var text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue
             && !tags.Any(tag => tag.Contains(','))
             ? text
             : throw new ProblemException(
                 Problem.Of(Reason.BadValue, "the tags are not allowed", "use 255 bytes in all, and no comma within a tag"));
 
-    private async Task DeleteAsync(HttpContext context)
+    private static string? ReadHash(ManagementFields fields, string? rabbitVersion)
+    {
+        string? hash = fields.Text(HashField);
+        if (string.IsNullOrWhiteSpace(hash))
+        {
+            return fields.Text(OwnHash) ?? hash?.Trim();
+        }
+
+        bool isBefore36 = rabbitVersion is ['3', '.', >= '0' and <= '5', '.', ..];
+        string algorithm = fields.Text(AlgorithmField) ?? (isBefore36 ? RabbitMqHash.Md5 : RabbitMqHash.Sha256);
+        return Base64.IsValid(hash) ? new RabbitMqHash(algorithm, Convert.ToBase64String(Convert.FromBase64String(hash))).Stored
+            : throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the password_hash is not base64", "send a password in clear text as the field password"));
+    }
+
+    private static IEnumerable<string> WarningsOf(string name, UserChanges changes, string[] tags, ManagementFields fields)
+    {
+        if (changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
+        {
+            yield return $"the password has fewer than {UserRules.MinPasswordLength} characters";
+        }
+
+        if (RabbitMqHash.Parse(changes.PasswordHash ?? "") is { IsUsable: false })
+        {
+            yield return "no password matches the password_hash, as in RabbitMQ: its length or its hashing_algorithm is wrong";
+        }
+
+        if (tags.Except([.. _tags, UserRules.Impersonator, UserRules.Policymaker]).ToArray() is [_, ..] idle)
+        {
+            yield return $"these tags have no effect: {string.Join(", ", idle)}";
+        }
+
+        if (name.Contains(':'))
+        {
+            yield return "a name with a colon cannot log in with a password over HTTP";
+        }
+
+        if (fields.Names().Contains("permissions"))
+        {
+            yield return "the field permissions of a user has no effect; set each permission by itself";
+        }
+    }
+
+    private static IEnumerable<User> UsersOf(HttpContext context, Accounts accounts) =>
+        context.Session().HasBuiltInGuest(accounts) ? accounts.Users.Append(new User(User.Guest, UserRole.Admin, ""))
+            : accounts.Users;
+
+    private static async Task ListAsync(HttpContext context) => await ManagementResponse.SendAsync(
+        context, UsersOf(context, await context.Session().GetAccountsAsync()), user => user.Name, Describe);
+
+    private static async Task ListWithoutPermissionsAsync(HttpContext context)
+    {
+        Accounts accounts = await context.Session().GetAccountsAsync();
+        IEnumerable<User> users = accounts.Users.Where(user => !UserRules.NeedsNoPermissions(user))
+            .ExceptBy(accounts.Permissions.Select(permission => permission.User), user => user.Name);
+        await ManagementResponse.SendAsync(context, users, user => user.Name, Describe);
+    }
+
+    private static async Task GetAsync(HttpContext context)
+    {
+        string name = context.RouteText("user");
+        User? user = UsersOf(context, await context.Session().GetAccountsAsync()).FirstOrDefault(each => each.Name == name);
+        ManagementResponse.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
+    }
+
+    private async Task PutAsync(HttpContext context)
+    {
+        string name = context.RouteText("user");
+        List<string> warnings = [];
+        UserChanges changes = Read(name, await ManagementFields.ReadAsync(service, context), warnings.Add);
+        ManagementResponse.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
+        warnings.ForEach(warning => ManagementResponse.Warn(context, warning));
+    }
+
+    private static async Task DeleteAsync(HttpContext context)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
         await context.Session().DeleteUserAsync(name);
         ManagementResponse.Done(context);
     }
 
+    /// <summary>Deletes the users of a list. As in RabbitMQ, a name without a user is skipped.</summary>
+    private async Task DeleteManyAsync(HttpContext context)
+    {
+        string[] names = (await ManagementFields.ReadAsync(service, context)).Words("users")
+            ?? throw ManagementFields.Missing("users");
+        BrokerSession session = context.Session();
+        await session.KeepAdminRightsAsync();
+        foreach (string name in names.Intersect(UsersOf(context, await session.GetAccountsAsync()).Select(user => user.Name)))
+        {
+            await session.DeleteUserAsync(name);
+        }
+
+        ManagementResponse.Done(context);
+    }
+
     /// <summary>Returns the role for a tag. Tags without a matching role, such as policymaker, give no role.</summary>
     private static UserRole RoleOf(string tag) => (UserRole)Math.Max(0, Array.IndexOf(_tags, tag));
-
-    /// <summary>
-    /// Describes a user. The field <c>password_hash</c> is present because some clients need it, but it is always empty.
-    /// </summary>
-    private static JsonObject Describe(User user)
-    {
-        JsonObject described = Describe(user.Name, user.Role, user.Tags);
-        described["password_hash"] = "";
-        described["limits"] = LimitRoutes.Describe(user.Limits);
-        return described;
-    }
 
     /// <summary>
     /// Describes a user with the tags that a client has stored. If the role was changed through <c>/v1</c> after the tags were

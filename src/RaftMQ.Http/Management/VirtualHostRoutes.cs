@@ -1,5 +1,7 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
@@ -8,6 +10,8 @@ namespace RaftMQ.Http.Management;
 internal sealed class VirtualHostRoutes(HttpService service)
 {
     private const string DefaultQueueType = "default_queue_type";
+
+    private static readonly string[] _idleFlags = ["tracing", "protected_from_deletion"];
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -27,14 +31,53 @@ internal sealed class VirtualHostRoutes(HttpService service)
         return type is null or "undefined" ? null : QueueArguments.TypeOf(type, DefaultQueueType);
     }
 
-    public static JsonObject Describe(VirtualHostInfo host) => new()
+    /// <summary>
+    /// Reads and validates a virtual host of a request or a definitions file. Changes nothing. As in RabbitMQ, a missing
+    /// description or missing tags remove the former ones.
+    /// </summary>
+    /// <param name="warn">Gets a text for each value that has no effect.</param>
+    /// <exception cref="ProblemException">The virtual host cannot be stored.</exception>
+    public static VirtualHostChanges Read(string name, ManagementFields fields, Action<string> warn)
     {
-        ["name"] = host.Name.ToString(),
-        ["description"] = "",
-        ["tags"] = new JsonArray(),
+        if (!QueueName.Of(name).IsValid)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the name of the vhost is not allowed",
+                $"use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"));
+        }
+
+        ManagementFields metadata = fields.Object("metadata");
+        string description = fields.Text("description") ?? metadata.Text("description") ?? "";
+        if (Encoding.UTF8.GetByteCount(description) > VirtualHostInfo.MaxDescriptionBytes)
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the description is too long", $"use at most {VirtualHostInfo.MaxDescriptionBytes} bytes"));
+        }
+
+        var changes = new VirtualHostChanges(
+            ReadQueueType(fields), description, UserRoutes.JoinTags(fields.Words("tags") ?? metadata.Words("tags") ?? []));
+        foreach (string flag in _idleFlags.Where(flag => fields.Flag(flag) || metadata.Flag(flag)))
+        {
+            warn($"{flag} has no effect");
+        }
+
+        return changes;
+    }
+
+    public static JsonObject Describe(VirtualHostInfo host)
+    {
+        JsonObject described = MetadataOf(host);
+        described.Insert(0, "name", host.Name.ToString());
+        described["metadata"] = MetadataOf(host);
+        described["tracing"] = false;
+        return described;
+    }
+
+    private static JsonObject MetadataOf(VirtualHostInfo host) => new()
+    {
+        ["description"] = host.Description,
+        ["tags"] = new JsonArray([.. host.Tags.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(tag => (JsonNode)tag)]),
         [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType),
-        ["metadata"] = new JsonObject { [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType) },
-        ["tracing"] = false,
     };
 
     private async Task ListAsync(HttpContext context) =>
@@ -47,8 +90,8 @@ internal sealed class VirtualHostRoutes(HttpService service)
     {
         string name = context.RouteText("vhost");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        bool isNew = await context.Session().CreateVirtualHostAsync(name, ReadQueueType(fields));
-        ManagementResponse.Done(context, isNew);
+        VirtualHostChanges changes = Read(name, fields, warning => ManagementResponse.Warn(context, warning));
+        ManagementResponse.Done(context, isNew: await context.Session().SetVirtualHostAsync(name, changes));
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
@@ -58,7 +101,7 @@ internal sealed class VirtualHostRoutes(HttpService service)
         if (host.Id == 0)
         {
             throw new ProblemException(Problem.Of(
-                Contracts.Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
+                Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
         await context.Session().DeleteVirtualHostAsync($"{host.Name}", ifEmpty: false);

@@ -24,6 +24,11 @@ internal sealed record Requirement(UserRole? Role)
     /// <summary>The role monitor, or any permission in the virtual host of the request.</summary>
     public static Requirement SeesVirtualHost { get; } = Monitor with { OrVirtualHost = true };
 
+    /// <summary>
+    /// The role operator, or any permission in the virtual host of the request. The operation then needs the tag policymaker.
+    /// </summary>
+    public static Requirement SetsPolicies { get; } = Operator with { OrVirtualHost = true };
+
     /// <summary>The role admin, or any permission in the virtual host of the request.</summary>
     public static Requirement UsesVirtualHost { get; } = Admin with { OrVirtualHost = true };
 

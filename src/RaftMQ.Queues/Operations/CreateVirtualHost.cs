@@ -6,7 +6,8 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Creates a virtual host with its predefined exchanges. If the virtual host exists, only its default queue type may change.
+/// Creates a virtual host with its predefined exchanges. If the virtual host exists, only its default queue type, its description
+/// and its tags may change.
 /// </summary>
 public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<CreateVirtualHost>
 {
@@ -15,6 +16,12 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     /// type.
     /// </summary>
     public QueueType DefaultQueueType { get; init; }
+
+    /// <summary>The new <see cref="VirtualHostInfo.Description"/>; null keeps the current description.</summary>
+    public string? Description { get; init; }
+
+    /// <summary>The new <see cref="VirtualHostInfo.Tags"/>; null keeps the current tags.</summary>
+    public string? Tags { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.CreateVirtualHost;
@@ -38,12 +45,22 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     {
         writer.Text(Name);
         writer.Number((long)DefaultQueueType);
+        writer.OptionalString(Description);
+        writer.OptionalString(Tags);
     }
 
-    static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) =>
-        new(reader.Text()) { DefaultQueueType = (QueueType)reader.Number((long)QueueType.Quorum) };
+    static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) => new(reader.Text())
+    {
+        DefaultQueueType = (QueueType)reader.Number((long)QueueType.Quorum),
+        Description = reader.Flag() ? reader.String(VirtualHostInfo.MaxDescriptionBytes) : null,
+        Tags = reader.Flag() ? reader.String() : null,
+    };
 
-    /// <summary>Returns a copy of a new or existing virtual host, with the default queue type of this operation.</summary>
-    internal VirtualHostInfo ApplyTo(VirtualHostInfo host) =>
-        DefaultQueueType == QueueType.Native ? host : host with { DefaultQueueType = DefaultQueueType };
+    /// <summary>Returns a copy of a new or existing virtual host, with the values of this operation.</summary>
+    internal VirtualHostInfo ApplyTo(VirtualHostInfo host) => host with
+    {
+        DefaultQueueType = DefaultQueueType == QueueType.Native ? host.DefaultQueueType : DefaultQueueType,
+        Description = Description ?? host.Description,
+        Tags = Tags ?? host.Tags,
+    };
 }

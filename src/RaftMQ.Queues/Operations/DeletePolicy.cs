@@ -24,7 +24,8 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
 
     string? IOperation.QueueText => null;
 
-    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(IsOperator ? UserRole.Admin : UserRole.Operator);
+    string? IOperation.MissingPermission(IRights rights) =>
+        IsOperator ? rights.MissingRole(UserRole.Admin) : rights.MissingToSetPolicies(VirtualHost);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Policy.ToString(), VirtualHost);
 

@@ -40,6 +40,8 @@ public enum OperationKind : byte
     DeleteToken = 30,
     ChangeVirtualHostLimits = 31,
     RouteDeadLetters = 32,
+    SetTopicPermission = 33,
+    DeleteTopicPermission = 34,
 #pragma warning restore CS1591
 }
 
@@ -103,6 +105,8 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.DeleteToken => new Of<DeleteToken>(),
         OperationKind.ChangeVirtualHostLimits => new Of<ChangeVirtualHostLimits>(),
         OperationKind.RouteDeadLetters => new Of<RouteDeadLetters>(),
+        OperationKind.SetTopicPermission => new Of<SetTopicPermission>(),
+        OperationKind.DeleteTopicPermission => new Of<DeleteTopicPermission>(),
     };
 #pragma warning restore CS8524
 

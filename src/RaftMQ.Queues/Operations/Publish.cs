@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Users;
@@ -76,7 +77,8 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     // With CC or BCC, the message can reach any queue. So the check uses no routing key, and requires the permission to publish
     // to all queues.
     string? IOperation.MissingPermission(IRights rights) =>
-        rights.MissingToPublish(VirtualHost, new(Content.Exchange), HasMoreKeys ? default : new(Content.RoutingKey));
+        rights.MissingToPublish(VirtualHost, new(Content.Exchange), HasMoreKeys ? default : new(Content.RoutingKey))
+        ?? (rights.HasTopicPermissions ? MissingTopic(rights) : null);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 
@@ -134,5 +136,17 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
             HasMoreKeys = (flags & HasHeaderKeys) != 0,
             IsDelayByExchange = (flags & HasDelayByExchange) != 0,
         };
+    }
+
+    /// <summary>Checks the routing key, and the keys in CC and BCC, as RabbitMQ does.</summary>
+    private string? MissingTopic(IRights rights)
+    {
+        (uint host, var exchange) = (VirtualHost, new Utf8Text(Content.Exchange));
+        FieldTable headers = HasMoreKeys && MessageProperties.TryRead(Content.Properties, out MessageProperties properties)
+            ? properties.Headers ?? default
+            : default;
+        return RoutingHeaders.KeysIn(headers, RoutingHeaders.Cc).Concat(RoutingHeaders.KeysIn(headers, RoutingHeaders.Bcc))
+            .Prepend(new(Content.RoutingKey))
+            .Select(key => rights.MissingTopic(Access.Write, host, exchange, key)).FirstOrDefault(missing => missing is not null);
     }
 }

@@ -20,7 +20,7 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
     string? IOperation.QueueText => null;
 
     string? IOperation.MissingPermission(IRights rights) =>
-        rights.MissingRole(Policy.IsOperator ? UserRole.Admin : UserRole.Operator);
+        Policy.IsOperator ? rights.MissingRole(UserRole.Admin) : rights.MissingToSetPolicies(Policy.VirtualHost);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) =>
         new($"{Policy.Name} for {Policy.Pattern}: {Policy.Settings}", Policy.VirtualHost);

@@ -15,6 +15,9 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     /// <summary>The hash of the new password; empty for no password, null to keep the current password.</summary>
     public string? PasswordHash { get; init; }
 
+    /// <summary>The <see cref="User.PasswordVersion"/> that <see cref="UserCondition.IfSamePassword"/> requires.</summary>
+    public long PasswordVersion { get; init; }
+
     /// <summary>See <see cref="User.Tags"/>; null keeps the current tags.</summary>
     public string? Tags { get; init; }
 
@@ -26,6 +29,16 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
 
     /// <summary>Omits the password hash, so that the hash is never logged.</summary>
     public override string ToString() => $"SetUser {Name}";
+
+    /// <summary>Returns the user after this change, with the former <see cref="User.PasswordVersion"/>.</summary>
+    /// <param name="former">Null for a new user.</param>
+    public User ApplyTo(User? former) => new(
+        Name, Role ?? former?.Role ?? UserRole.None, PasswordHash ?? former?.PasswordHash ?? "")
+    {
+        Limits = (former?.Limits ?? ResourceLimits.None).After(Limits),
+        Tags = Tags ?? former?.Tags,
+        PasswordVersion = former?.PasswordVersion ?? 0,
+    };
 
     static OperationTraits IOperation<SetUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);
 
@@ -40,7 +53,8 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     AuditedChange IOperation.ChangeOf(in RequestResult result)
     {
         string role = Role is { } newRole ? $", role {newRole.ToString().ToLowerInvariant()}" : "";
-        string password = PasswordHash switch { null => "", "" => ", no password", _ => ", new password" };
+        string password = Condition == UserCondition.IfSamePassword ? ", stronger hash of the same password"
+            : PasswordHash switch { null => "", "" => ", no password", _ => ", new password" };
         return new(Name + role + password + (Limits.Resources.Any() ? $", {Limits}" : ""), null);
     }
 
@@ -59,14 +73,16 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
         writer.OptionalString(PasswordHash);
         Limits.Write(writer);
         writer.OptionalString(Tags);
+        writer.Number(PasswordVersion);
     }
 
     static SetUser IOperation<SetUser>.Read(ref PayloadReader reader) =>
-        new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfFirstAdmin))
+        new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfSamePassword))
         {
             Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,
             PasswordHash = reader.Flag() ? reader.String() : null,
             Limits = ResourceLimits.Read(ref reader),
             Tags = reader.Flag() ? reader.String() : null,
+            PasswordVersion = reader.Number(long.MaxValue),
         };
 }

@@ -19,6 +19,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             UserCondition.IfNew when former is not null => Refusal.UserExists,
             UserCondition.IfExists when former is null => Refusal.NoSuchUser,
             UserCondition.IfFirstAdmin when Accounts.HasHadFirstAdmin => Refusal.UserExists,
+            UserCondition.IfSamePassword when former?.PasswordVersion != set.PasswordVersion => Refusal.NoSuchUser,
             _ => Refusal.None,
         };
         if (refusal != Refusal.None)
@@ -26,18 +27,24 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             return Refused(refusal);
         }
 
-        var user = new User(set.Name, set.Role ?? former?.Role ?? UserRole.None, set.PasswordHash ?? former?.PasswordHash ?? "")
+        User user = set.ApplyTo(former);
+        if (user.PasswordHash != former?.PasswordHash && set.Condition != UserCondition.IfSamePassword)
         {
-            Limits = (former?.Limits ?? ResourceLimits.None).After(set.Limits),
-            Tags = set.Tags ?? former?.Tags,
+            user = user with { PasswordVersion = Accounts.Version + 1 };
+        }
+
+        Accounts changed = Accounts.With(user) with
+        {
+            HasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin,
+            HasHadGuest = Accounts.HasHadGuest || set.Name == User.Guest,
         };
-        bool hasHadFirstAdmin = Accounts.HasHadFirstAdmin || set.Name == User.FirstAdmin;
-        return Declare(Accounts.With(user) with { HasHadFirstAdmin = hasHadFirstAdmin }, isNew: former is null);
+        return Declare(changed, isNew: former is null);
     }
 
     public RequestResult Execute(DeleteUser delete) => Accounts.FindUser(delete.Name) is null
         ? Refused(Refusal.NoSuchUser)
-        : Change(Accounts.WithoutPermissions(permission => permission.User == delete.Name) with
+        : Change(Accounts.WithoutPermissions(permission => permission.User == delete.Name)
+            .WithoutTopicPermissions(topic => topic.User == delete.Name) with
         {
             UserSet = Accounts.UserSet.Without(delete.Name),
             TokenSet = Accounts.TokenSet.Without(token => token.User == delete.Name),
@@ -55,6 +62,23 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         ? Refused(Refusal.NoSuchUser)
         : Change(Accounts.WithoutPermissions(each => each.User == delete.User && each.VirtualHost == delete.VirtualHost));
 
+    public RequestResult Execute(in SetTopicPermission set)
+    {
+        TopicPermission topic = set.Permission;
+        return Accounts.FindUser(topic.User) is null ? Refused(Refusal.NoSuchUser)
+            : state.VirtualHosts.Find(topic.VirtualHost)?.Info is not { IsDeleted: false } host
+                ? Refused(Refusal.NoSuchVirtualHost)
+            : Declare(
+                Accounts.With(topic with { VirtualHostName = host.Name.ToString() }),
+                isNew: Accounts.FindTopicPermission(topic.User, topic.VirtualHost, topic.Exchange) is null);
+    }
+
+    public RequestResult Execute(DeleteTopicPermission delete) => Accounts.FindUser(delete.User) is null
+        ? Refused(Refusal.NoSuchUser)
+        : Change(Accounts.WithoutTopicPermissions(each =>
+            each.User == delete.User && each.VirtualHost == delete.VirtualHost
+            && (delete.Exchange is null || each.Exchange == delete.Exchange)));
+
     public RequestResult Execute(in AddToken add) => Accounts.FindUser(add.Token.User) is null
         ? Refused(Refusal.NoSuchUser)
         : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) })
@@ -64,11 +88,12 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         ? Refused(Refusal.NoSuchToken)
         : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
 
-    /// <summary>Removes the permissions in a virtual host that was deleted.</summary>
+    /// <summary>Removes the permissions and topic permissions in a virtual host that was deleted.</summary>
     public void RemovePermissionsIn(uint virtualHost)
     {
-        Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost);
-        if (rest.PermissionSet.Count != Accounts.PermissionSet.Count)
+        Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost)
+            .WithoutTopicPermissions(topic => topic.VirtualHost == virtualHost);
+        if (rest.EncodedBytes != Accounts.EncodedBytes)
         {
             Change(rest);
         }
@@ -80,8 +105,9 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
     private RequestResult Change(Accounts changed)
     {
         // Some changes scan all permissions and tokens.
-        scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TokenSet.Count;
-        if (Math.Max(changed.UserSet.Count, Math.Max(changed.PermissionSet.Count, changed.TokenSet.Count)) > Accounts.MaxOfEach)
+        scope.Work += Work.Definition + Accounts.PermissionSet.Count + Accounts.TopicSet.Count + Accounts.TokenSet.Count;
+        int[] counts = [changed.UserSet.Count, changed.PermissionSet.Count, changed.TopicSet.Count, changed.TokenSet.Count];
+        if (counts.Max() > Accounts.MaxOfEach)
         {
             return new RequestResult { Refusal = Refusal.TooManyAccounts, Limit = Accounts.MaxOfEach };
         }

@@ -178,8 +178,9 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         {
             Version = NextCount(),
             HasHadFirstAdmin = Next((ref PayloadReader reader) => reader.Flag()),
+            HasHadGuest = Next((ref PayloadReader reader) => reader.Flag()),
         };
-        (long users, long permissions, long tokens) = (NextCount(), NextCount(), NextCount());
+        (long users, long permissions, long topics, long tokens) = (NextCount(), NextCount(), NextCount(), NextCount());
         for (long i = 0; i < users; i++)
         {
             accounts = accounts.With(Next(User.Read));
@@ -188,6 +189,11 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         for (long i = 0; i < permissions; i++)
         {
             accounts = accounts.With(Next(Permission.ReadFrom));
+        }
+
+        for (long i = 0; i < topics; i++)
+        {
+            accounts = accounts.With(Next(TopicPermission.ReadFrom));
         }
 
         for (long i = 0; i < tokens; i++)

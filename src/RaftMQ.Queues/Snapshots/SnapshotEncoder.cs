@@ -17,7 +17,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 
     // The maximum lengths of records. A number takes one byte for each 7 bits.
     private const int MaxHeadBytes = 256;
-    private const int MaxAccountHeadBytes = 20;
+    private const int MaxAccountHeadBytes = 24;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 64;
     private const int MaxQueueBytes = 396;
@@ -27,8 +27,11 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     /// </summary>
     private const int MaxPolicyBytes = (3 * 256) + 250;
 
-    /// <summary>The maximum size of a virtual host: the id, the name, the deletion flag, and a limit for each resource.</summary>
-    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count);
+    /// <summary>
+    /// The maximum size of a virtual host: the id, the name, the deletion flag, a limit for each resource, and the lengths of the
+    /// description and the tags.
+    /// </summary>
+    private static readonly int MaxHostBytes = 5 + 256 + 3 + 5 + 5 + (9 * ResourceRow.All.Count) + 4;
 
     /// <summary>The maximum size of the holder and the deadline of a held message.</summary>
     private const int MaxHoldBytes = 20;
@@ -50,7 +53,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         return MaxHeadBytes
             + (state.Runs.InOrder.Count * MaxRunBytes)
             + (state.Consumers.Count * ConsumerBytes)
-            + (state.VirtualHosts.All.Count * MaxHostBytes)
+            + (state.VirtualHosts.All.Count * MaxHostBytes) + state.VirtualHosts.TextBytes
             + (state.Policies.InOrder.Count * MaxPolicyBytes) + state.Policies.TextBytes
             + state.Topology.EncodedBytes
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
@@ -159,11 +162,14 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 
         _writer.Number(accounts.Version);
         _writer.Flag(accounts.HasHadFirstAdmin);
+        _writer.Flag(accounts.HasHadGuest);
         _writer.Number(accounts.UserSet.Count);
         _writer.Number(accounts.PermissionSet.Count);
+        _writer.Number(accounts.TopicSet.Count);
         _writer.Number(accounts.TokenSet.Count);
         yield return default;
-        foreach (IAccountRecord record in accounts.Users.Concat<IAccountRecord>(accounts.Permissions).Concat(accounts.Tokens))
+        foreach (IAccountRecord record in accounts.Users.Concat<IAccountRecord>(accounts.Permissions)
+            .Concat(accounts.TopicPermissions).Concat(accounts.Tokens))
         {
             record.Write(_writer);
             yield return default;

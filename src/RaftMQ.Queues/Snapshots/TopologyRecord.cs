@@ -25,6 +25,8 @@ internal sealed class TopologyRecord(EngineState state)
         writer.Flag(host.DefaultQueueType == QueueType.Quorum);
         writer.Number(host.Epoch);
         host.Limits.Write(writer);
+        writer.String(host.Description);
+        writer.String(host.Tags);
         writer.Number(servedLast);
     }
 
@@ -35,6 +37,8 @@ internal sealed class TopologyRecord(EngineState state)
             DefaultQueueType = reader.Flag() ? QueueType.Quorum : QueueType.Classic,
             Epoch = reader.SmallNumber(),
             Limits = ResourceLimits.Read(ref reader),
+            Description = reader.String(VirtualHostInfo.MaxDescriptionBytes),
+            Tags = reader.String(),
         },
         reader.SmallNumber());
 

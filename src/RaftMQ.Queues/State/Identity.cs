@@ -22,6 +22,7 @@ internal static class Identity
     public const int User = 15;
     public const int Permission = 16;
     public const int Token = 17;
+    public const int TopicPermission = 18;
 
     private const int KindBits = 8;
 

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftMQ.Queues.Pages;
 
 namespace RaftMQ.Queues.State;
@@ -22,6 +23,9 @@ internal sealed class VirtualHostTable
 
     /// <summary>Where the search for the next virtual host id begins.</summary>
     public uint NextId { get; set; } = 1;
+
+    /// <summary>The bytes of all descriptions and tags.</summary>
+    public long TextBytes { get; private set; }
 
     /// <summary>All virtual hosts, sorted by id. The list includes the virtual hosts that are being deleted.</summary>
     public IReadOnlyList<VirtualHostInfo> All => _all;
@@ -57,6 +61,7 @@ internal sealed class VirtualHostTable
     {
         if (_byId.TryGetValue(info.Id, out VirtualHostState? host))
         {
+            TextBytes -= TextBytesOf(host.Info);
             host.Info = info;
             _all = [.. _all.Select(each => each.Id == info.Id ? info : each)];
         }
@@ -66,6 +71,7 @@ internal sealed class VirtualHostTable
             _all = [.. _all, info];
         }
 
+        TextBytes += TextBytesOf(info);
         if (info.IsDeleted)
         {
             _deleted.Add(info.Id);
@@ -76,11 +82,15 @@ internal sealed class VirtualHostTable
 
     public void Remove(VirtualHostState host)
     {
+        TextBytes -= TextBytesOf(host.Info);
         _byId.Remove(host.Id);
         _byName.Remove(host.Info.Name);
         _deleted.Remove(host.Id);
         _all = [.. _all.Where(each => each.Id != host.Id)];
     }
+
+    private static int TextBytesOf(VirtualHostInfo host) =>
+        Encoding.UTF8.GetByteCount(host.Description) + Encoding.UTF8.GetByteCount(host.Tags);
 }
 
 /// <summary>

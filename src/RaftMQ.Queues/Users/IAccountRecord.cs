@@ -2,7 +2,7 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Users;
 
-/// <summary>A user, a permission or a token.</summary>
+/// <summary>A user, a permission, a topic permission or a token.</summary>
 internal interface IAccountRecord
 {
     /// <summary>Writes all fields of the record.</summary>

@@ -13,6 +13,9 @@ public interface IRights
     /// </summary>
     bool MayPublishWithQueuePermission { get; }
 
+    /// <summary>Whether the user has any topic permission. If not, the check of a message need not read its headers.</summary>
+    bool HasTopicPermissions { get; }
+
     /// <summary>The name of the queue whose messages the operation settles; null if the queue was deleted.</summary>
     QueueName? NameOfSettledQueue(uint id);
 
@@ -25,6 +28,13 @@ public interface IRights
     /// <summary>Requires that a name matches one pattern of the user's permission.</summary>
     /// <param name="kind">"queue" or "exchange".</param>
     string? Missing(Access access, string kind, uint virtualHost, ReadOnlyMemory<byte> utf8Name);
+
+    /// <summary>Requires that a routing key matches the user's <see cref="TopicPermission"/>, if there is one.</summary>
+    /// <param name="access">Write for a message, read for a binding.</param>
+    string? MissingTopic(Access access, uint virtualHost, Utf8Text exchange, Utf8Text routingKey);
+
+    /// <summary>Requires the role operator, or RabbitMQ's tag <c>policymaker</c> and a permission in the virtual host.</summary>
+    string? MissingToSetPolicies(uint virtualHost);
 }
 
 /// <summary>The three patterns of a <see cref="Permission"/>.</summary>

@@ -11,6 +11,15 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     /// <summary>The name of the first administrator.</summary>
     public const string FirstAdmin = "admin";
 
+    /// <summary>The name of the user that needs no setup.</summary>
+    public const string Guest = "guest";
+
+    /// <summary>
+    /// Changes whenever the user gets another password, and ends the logins with the former password. The value stays if only
+    /// the hash is replaced by a stronger hash.
+    /// </summary>
+    public long PasswordVersion { get; init; }
+
     /// <summary>The limits on the user's connections and channels in the whole cluster.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
@@ -32,6 +41,7 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
         writer.String(PasswordHash);
         Limits.Write(writer);
         writer.OptionalString(Tags);
+        writer.Number(PasswordVersion);
     }
 
     internal static User Read(ref PayloadReader reader) =>
@@ -39,5 +49,6 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
         {
             Limits = ResourceLimits.Read(ref reader),
             Tags = reader.Flag() ? reader.String() : null,
+            PasswordVersion = reader.Number(long.MaxValue),
         };
 }

@@ -16,4 +16,9 @@ public enum UserCondition : byte
 
     /// <summary>If there has never been a user <see cref="Users.User.FirstAdmin"/>.</summary>
     IfFirstAdmin = 3,
+
+    /// <summary>
+    /// If the user's password still has the <see cref="SetUser.PasswordVersion"/>. The new hash must be of the same password.
+    /// </summary>
+    IfSamePassword = 4,
 }

@@ -28,7 +28,8 @@ internal static class LoginSettings
         "loopback" => GuestAccess.Loopback,
         "off" => GuestAccess.Off,
         "anywhere" => GuestAccess.Anywhere,
-        _ => throw new FormatException($"\"{text}\" is not loopback, off or anywhere"),
+        "stored" => GuestAccess.Stored,
+        _ => throw new FormatException($"\"{text}\" is not loopback, off, anywhere or stored"),
     };
 
     /// <summary>

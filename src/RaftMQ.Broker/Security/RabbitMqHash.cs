@@ -1,0 +1,64 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// A password hash of RabbitMQ: 4 bytes of salt, and one round of a hash function over the salt and the password. Such a hash is
+/// fast to guess, so the cluster replaces it at the first login (docs/decisions/0044).
+/// </summary>
+/// <param name="Algorithm">RabbitMQ's <c>hashing_algorithm</c>.</param>
+/// <param name="Base64">RabbitMQ's <c>password_hash</c>, which must be valid base64.</param>
+public sealed record RabbitMqHash(string Algorithm, string Base64)
+{
+    /// <summary>RabbitMQ's default algorithm.</summary>
+    public const string Sha256 = "rabbit_password_hashing_sha256";
+
+    /// <summary>The only algorithm before RabbitMQ 3.6.</summary>
+    public const string Md5 = "rabbit_password_hashing_md5";
+
+    private const string Sha512 = "rabbit_password_hashing_sha512";
+    private const string Prefix = "rabbitmq$";
+    private const int SaltBytes = 4;
+
+    /// <summary>The hash as the cluster stores it: <c>rabbitmq$algorithm$base64</c>.</summary>
+    public string Stored => $"{Prefix}{Algorithm}${Base64}";
+
+    /// <summary>Whether any password can match. RabbitMQ also stores a hash with a wrong length or algorithm.</summary>
+    public bool IsUsable => Of("") is { } sample
+        && Convert.FromBase64String(sample.Base64).Length == Convert.FromBase64String(Base64).Length;
+
+    /// <summary>The algorithm and the salt, which say nothing about the password. The hash must be usable.</summary>
+    internal RabbitMqHash Salt => this with { Base64 = Convert.ToBase64String(Convert.FromBase64String(Base64), 0, SaltBytes) };
+
+    /// <summary>Reads <see cref="Stored"/>; null for a text of another form.</summary>
+    public static RabbitMqHash? Parse(string stored) =>
+        stored.StartsWith(Prefix, StringComparison.Ordinal) && stored.LastIndexOf('$') is var end && end >= Prefix.Length
+        && System.Buffers.Text.Base64.IsValid(stored.AsSpan(end + 1))
+            ? new RabbitMqHash(stored[Prefix.Length..end], stored[(end + 1)..])
+            : null;
+
+    /// <summary>Shows only the algorithm, so that the hash is never logged.</summary>
+    public override string ToString() => Algorithm;
+
+    /// <summary>Hashes a password with the algorithm and the salt of this hash. Null if either is not valid.</summary>
+    internal RabbitMqHash? Of(string password)
+    {
+        byte[] bytes = Convert.FromBase64String(Base64);
+        HashAlgorithmName? function = Algorithm switch
+        {
+            Sha256 => HashAlgorithmName.SHA256,
+            Sha512 => HashAlgorithmName.SHA512,
+            Md5 => HashAlgorithmName.MD5,
+            _ => null,
+        };
+        if (function is null || bytes.Length < SaltBytes)
+        {
+            return null;
+        }
+
+        byte[] salt = bytes[..SaltBytes];
+        byte[] hash = CryptographicOperations.HashData(function.Value, [.. salt, .. Encoding.UTF8.GetBytes(password)]);
+        return this with { Base64 = Convert.ToBase64String([.. salt, .. hash]) };
+    }
+}

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker.Security;
+
+/// <summary>
+/// Replaces a <see cref="RabbitMqHash"/> after its user has logged in. The login does not wait for the write. If the write fails,
+/// the next login tries again.
+/// </summary>
+internal sealed class WeakHashes(MessageBroker broker)
+{
+    /// <summary>The users whose hash this node is replacing now.</summary>
+    private readonly ConcurrentDictionary<string, bool> _running = [];
+
+    /// <summary>Begins the replacement, if the client has logged in with the password of a weak hash.</summary>
+    public void OnLogin(Caller caller)
+    {
+        if (caller.Login is { Method: LoginMethod.Password } login
+            && broker.Accounts.Latest.FindUser(login.User) is { } user && user.PasswordVersion == login.PasswordVersion
+            && RabbitMqHash.Parse(user.PasswordHash) is { } weak && broker.Accounts.HasLeader && _running.TryAdd(user.Name, true))
+        {
+            _ = ReplaceAsync(caller, user, weak);
+        }
+    }
+
+    private async Task ReplaceAsync(Caller caller, User user, RabbitMqHash weak)
+    {
+        try
+        {
+            var set = new SetUser(user.Name, UserCondition.IfSamePassword)
+            {
+                PasswordHash = await broker.Passwords.ReplaceAsync(weak),
+                PasswordVersion = user.PasswordVersion,
+            };
+            OperationResult result = await broker.Node.SubmitAsync(caller.AsSender(QueueRequest.Of(set)), CancellationToken.None);
+            broker.Audit.Record(caller, set, result);
+
+            // The status of the node may still show the weak hash. Without this read, the next login would replace it again.
+            await broker.Accounts.ReadAsync(CancellationToken.None);
+        }
+        catch (ProblemException)
+        {
+            // The cluster is unavailable.
+        }
+        finally
+        {
+            _running.TryRemove(user.Name, out _);
+        }
+    }
+}

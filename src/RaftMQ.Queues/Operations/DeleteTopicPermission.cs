@@ -1,0 +1,42 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>Removes topic permissions. The user may then use all routing keys.</summary>
+/// <param name="User">The name of the user.</param>
+/// <param name="VirtualHost">The id of the virtual host.</param>
+/// <param name="Exchange">The name of the exchange; null for all exchanges.</param>
+public readonly record struct DeleteTopicPermission(string User, uint VirtualHost, string? Exchange)
+    : IOperation<DeleteTopicPermission>
+{
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.DeleteTopicPermission;
+
+    static OperationTraits IOperation<DeleteTopicPermission>.Traits =>
+        new(Placement.InRun, KeyedResult: null, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{User} on {Exchange ?? "all exchanges"}", VirtualHost);
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Accounts.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.String(User);
+        writer.Number(VirtualHost);
+        writer.OptionalString(Exchange);
+    }
+
+    static DeleteTopicPermission IOperation<DeleteTopicPermission>.Read(ref PayloadReader reader) =>
+        new(reader.String(), reader.SmallNumber(), reader.Flag() ? reader.String() : null);
+}
