@@ -18,6 +18,7 @@ public sealed class OperationKindTests
     [
         new CreateVirtualHost(_name), new DeleteVirtualHost(_name), new SetUser("ann"), new DeleteUser("ann"),
         new SetPermission(new Permission("ann", 0, "", "", "")), new DeletePermission("ann", 0),
+        new SetTopicPermission(new TopicPermission("ann", 0, "x", "", "")), new DeleteTopicPermission("ann", 0, null),
         new AddToken(new Token("id", "ann", "hash", 0, "")), new DeleteToken("id"),
         new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Queues, 1)),
     ];
@@ -51,7 +52,10 @@ public sealed class OperationKindTests
 
     private static bool NeedsAdministrator(IOperation operation)
     {
-        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty) { SettledQueues = _ => _queue };
+        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty, new User("ann", UserRole.Operator, ""))
+        {
+            SettledQueues = _ => _queue,
+        };
         return operation.MissingPermission(rights) == rights.MissingRole(UserRole.Admin);
     }
 

@@ -23,7 +23,7 @@ internal sealed class Reached
     private static OperationKind[] OperationsOnUsers =>
     [
         OperationKind.SetUser, OperationKind.DeleteUser, OperationKind.SetPermission, OperationKind.DeletePermission,
-        OperationKind.AddToken, OperationKind.DeleteToken,
+        OperationKind.SetTopicPermission, OperationKind.DeleteTopicPermission, OperationKind.AddToken, OperationKind.DeleteToken,
     ];
 
     private static Refusal[] RefusalsOfUsers =>
