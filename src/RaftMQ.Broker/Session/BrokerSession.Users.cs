@@ -53,6 +53,10 @@ public sealed partial class BrokerSession
         // Hashing is expensive, so check the permission first.
         await Caller.RequireAsync(UserRole.Admin, Aborted);
         UserRules.RequirePassword(changes);
+
+        // A client cannot see that the built-in guest is stored first, so "creating" the guest must not fail.
+        bool replacesGuest = name == User.Guest && HasBuiltInGuest(await GetAccountsAsync());
+        condition = replacesGuest ? UserCondition.Always : condition;
         User? former = (await GetAccountsToChangeAsync(name)).FindUser(name);
         var set = new SetUser(name, condition)
         {

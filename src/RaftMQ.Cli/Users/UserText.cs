@@ -9,7 +9,7 @@ namespace RaftMQ.Cli.Users;
 /// <summary>The output of <c>raftmq user</c> and <c>raftmq token</c>.</summary>
 internal static class UserText
 {
-    /// <summary>One line for each user and virtual host.</summary>
+    /// <summary>One line for each user and virtual host, and one for each topic permission.</summary>
     public static Table TableOf(IEnumerable<UserResponse> users)
     {
         var table = new Table("user", "role", "password", "vhost", "configure", "write", "read");
@@ -19,6 +19,12 @@ internal static class UserText
             {
                 string[] cells =
                     [user.User, user.Role, user.HasPassword ? "yes" : "no", host.Vhost, host.Configure, host.Write, host.Read];
+                table.Add(cells.Select(cell => cell.Length > 0 ? cell : Field.None));
+            }
+
+            foreach (TopicPermissionResponse topic in user.TopicPermissions)
+            {
+                string[] cells = [user.User, "", "", $"{topic.Vhost} (topics of {topic.Exchange})", "", topic.Write, topic.Read];
                 table.Add(cells.Select(cell => cell.Length > 0 ? cell : Field.None));
             }
         }

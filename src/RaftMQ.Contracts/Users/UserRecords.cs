@@ -21,10 +21,15 @@ public sealed record SetPermissionRequest(string Configure = "", string Write = 
 /// <summary>A user with its permissions.</summary>
 public sealed record UserResponse(
     string User, [property: AllowedValues("none", "monitor", "operator", "admin")] string Role, bool HasPassword,
-    IReadOnlyList<PermissionResponse> Permissions);
+    IReadOnlyList<PermissionResponse> Permissions, IReadOnlyList<TopicPermissionResponse> TopicPermissions);
 
 /// <summary>The permissions of a user in one virtual host, as regular expressions for names.</summary>
 public sealed record PermissionResponse(string Vhost, string Configure, string Write, string Read);
+
+/// <summary>The routing keys that a user may use with one topic exchange, as regular expressions.</summary>
+/// <param name="Write">The routing keys of the messages that the user may publish.</param>
+/// <param name="Read">The routing keys of the bindings that the user may add and remove.</param>
+public sealed record TopicPermissionResponse(string Vhost, string Exchange, string Write, string Read);
 
 /// <summary>All stored users.</summary>
 public sealed record UserListResponse(IReadOnlyList<UserResponse> Users);

@@ -29,7 +29,7 @@ internal sealed class NodeRoutes(HttpService service)
     /// <summary>The paths of RabbitMQ features that RaftMQ lacks. Clients get an empty list.</summary>
     private static readonly string[] _empty =
     [
-        "global-parameters", "topic-permissions", "extensions", "federation-links", "shovels",
+        "global-parameters", "extensions", "federation-links", "shovels",
     ];
 
     public static string NameOf(uint node) => $"raftmq@{node}";

@@ -23,8 +23,9 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         routes.MapRead(path, ListAsync).Requires(Requirement.User);
         routes.MapRead(path + "/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
         routes.MapRead(path + "/{vhost}/{policy}", GetAsync).Requires(Requirement.SeesVirtualHost);
-        routes.MapPut(path + "/{vhost}/{policy}", PutAsync).Requires(isOperator ? Requirement.Admin : Requirement.Operator);
-        routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync).Requires(isOperator ? Requirement.Admin : Requirement.Operator);
+        Requirement toChange = isOperator ? Requirement.Admin : Requirement.SetsPolicies;
+        routes.MapPut(path + "/{vhost}/{policy}", PutAsync).Requires(toChange);
+        routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync).Requires(toChange);
     }
 
     /// <summary>

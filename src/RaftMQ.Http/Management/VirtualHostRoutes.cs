@@ -91,6 +91,9 @@ internal sealed class VirtualHostRoutes(HttpService service)
         string name = context.RouteText("vhost");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         VirtualHostChanges changes = Read(name, fields, warning => ManagementResponse.Warn(context, warning));
+
+        // As in RabbitMQ, a request without a type resets the type. An import without a type keeps it.
+        changes = changes with { DefaultQueueType = changes.DefaultQueueType ?? QueueType.Classic };
         ManagementResponse.Done(context, isNew: await context.Session().SetVirtualHostAsync(name, changes));
     }
 

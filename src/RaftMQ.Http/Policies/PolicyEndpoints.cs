@@ -13,9 +13,9 @@ internal static class PolicyEndpoints
     {
         RouteGroupBuilder api = routes.MapFeature("Policies").InVirtualHost();
         api.MapGet("/v1/policies", ListPoliciesAsync).AndHead().Requires(Requirement.SeesVirtualHost);
-        api.MapPut("/v1/policies/{policy}", SetPolicyAsync).Requires(Requirement.Operator);
+        api.MapPut("/v1/policies/{policy}", SetPolicyAsync).Requires(Requirement.SetsPolicies);
         api.MapGet("/v1/policies/{policy}", GetPolicyAsync).AndHead().Requires(Requirement.SeesVirtualHost);
-        api.MapDelete("/v1/policies/{policy}", DeletePolicyAsync).Requires(Requirement.Operator);
+        api.MapDelete("/v1/policies/{policy}", DeletePolicyAsync).Requires(Requirement.SetsPolicies);
     }
 
     /// <exception cref="ProblemException">The dead-letter settings are not allowed.</exception>

@@ -31,8 +31,9 @@ internal static class UserEndpoints
     {
         (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
         ILookup<string, Permission> permissions = accounts.Permissions.ToLookup(permission => permission.User);
-        return TypedResults.Ok(
-            new UserListResponse([.. accounts.Users.Select(user => ResponseOf(user, permissions[user.Name], hosts))]));
+        ILookup<string, TopicPermission> topics = accounts.TopicPermissions.ToLookup(permission => permission.User);
+        return TypedResults.Ok(new UserListResponse(
+            [.. accounts.Users.Select(user => ResponseOf(user, permissions[user.Name], topics[user.Name], hosts))]));
     }
 
     /// <summary>Show a user.</summary>
@@ -43,6 +44,13 @@ internal static class UserEndpoints
     internal static async Task<Created<UserResponse>> CreateUserAsync(
         BrokerSession session, string user, JsonBody<SetUserRequest> body)
     {
+        // HTTP's Basic scheme ends the name at a colon (RFC 7617, section 2). The management API accepts colons, like RabbitMQ.
+        if (user.Contains(':'))
+        {
+            throw new ProblemException(
+                Problem.Of(Reason.BadValue, "the name of the user is not allowed", "use no colons") with { Field = "user" });
+        }
+
         await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfNew);
         return TypedResults.Created((string?)null, await ReadAsync(session, user));
     }
@@ -89,10 +97,15 @@ internal static class UserEndpoints
     {
         (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
         User user = accounts.FindUser(name) ?? throw new ProblemException(Outcomes.NoSuchUser(name));
-        return ResponseOf(user, accounts.Permissions.Where(permission => permission.User == name), hosts);
+        return ResponseOf(
+            user, accounts.Permissions.Where(each => each.User == name),
+            accounts.TopicPermissions.Where(each => each.User == name), hosts);
     }
 
-    private static UserResponse ResponseOf(User user, IEnumerable<Permission> permissions, Dictionary<uint, string> hosts) => new(
+    private static UserResponse ResponseOf(
+        User user, IEnumerable<Permission> permissions, IEnumerable<TopicPermission> topics,
+        Dictionary<uint, string> hosts) => new(
         user.Name, UserRules.NameOf(user.Role), user.PasswordHash.Length > 0,
-        [.. permissions.Select(each => new PermissionResponse(hosts[each.VirtualHost], each.Configure, each.Write, each.Read))]);
+        [.. permissions.Select(each => new PermissionResponse(hosts[each.VirtualHost], each.Configure, each.Write, each.Read))],
+        [.. topics.Select(each => new TopicPermissionResponse(each.VirtualHostName, each.Exchange, each.Write, each.Read))]);
 }

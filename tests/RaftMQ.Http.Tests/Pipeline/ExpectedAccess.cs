@@ -46,7 +46,6 @@ internal static class ExpectedAccess
             GET /api/operator-policies
             GET /api/vhost-limits
             GET /api/user-limits
-            GET /api/topic-permissions
             GET /api/extensions
             GET /api/federation-links
             GET /api/shovels
@@ -191,6 +190,17 @@ internal static class ExpectedAccess
             GET /api/permissions/{vhost}/{user}
             PUT /api/permissions/{vhost}/{user} | {"configure": "", "write": "", "read": "a"}
             DELETE /api/permissions/{vhost}/{user}
+            GET /api/users/without-permissions
+            POST /api/users/bulk-delete | {"users": ["somebody"]}
+            GET /api/topic-permissions
+            GET /api/users/{user}/topic-permissions
+            GET /api/vhosts/{vhost}/topic-permissions
+            GET /api/topic-permissions/{vhost}/{user}
+            PUT /api/topic-permissions/{vhost}/{user} | {"exchange": "events", "write": "", "read": "a"}
+            DELETE /api/topic-permissions/{vhost}/{user}
+            GET /api/topic-permissions/{vhost}/{user}/{exchange}
+            PUT /api/topic-permissions/{vhost}/{user}/{exchange} | {"write": "", "read": "a"}
+            DELETE /api/topic-permissions/{vhost}/{user}/{exchange}
             """),
     ];
 

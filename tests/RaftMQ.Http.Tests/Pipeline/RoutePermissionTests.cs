@@ -117,6 +117,7 @@ public sealed partial class RoutePermissionTests
             string Pattern(string access) => user == access || user is "all" or "other-host" ? ".*" : "^other$";
         }
 
+        await node.As("admin").Put("/api/topic-permissions/%2F/somebody/events", """{"write": "", "read": ""}""");
         (_values["id"], _) = await node.AddTokenAsync("somebody");
         (_, _tokens["admin-token"]) = await node.AddTokenAsync("admin");
         (_, _tokens["expired-token"]) = await node.AddTokenAsync("admin", expiresInMs: 1_000);

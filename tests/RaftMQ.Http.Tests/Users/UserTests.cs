@@ -19,13 +19,14 @@ public sealed class UserTests : IAsyncLifetime
     public async Task A_user_is_created_changed_and_deleted()
     {
         (await Admin.Put("/v1/users/shop", "{}"))
-            .ShouldRespond(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[]}""");
+            .ShouldRespond(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[],"topicPermissions":[]}""");
         (await Admin.Put("/v1/users/shop", "{}")).ShouldBeProblem(Reason.UserExists, "shop");
         (await _node.As("shop", "").Get("/v1/whoami")).Status.ShouldBe(401);
         await Admin.Put("/v1/users/shop/permissions/%2F", """{"read": "^a"}""");
-        (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldRespond(200, """
-            {"user":"shop","role":"none","hasPassword":true,"permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}]}
-            """);
+        (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldRespond(
+            200,
+            """{"user":"shop","role":"none","hasPassword":true,"""
+            + """ "permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}],"topicPermissions":[]}""".Trim());
         await Admin.Patch("/v1/users/shop", """{"role": "monitor"}""");
         (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldRespond(200, """{"user":"shop","role":"monitor"}""");
 
@@ -36,7 +37,6 @@ public sealed class UserTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("/v1/users/guest", "{}", "built in")]
     [InlineData("/v1/users/raftmq-node", "{}", "built in")]
     [InlineData("/v1/users/a:b", "{}", "colons")]
     [InlineData("/v1/users/a", """{"password": "short"}""", "8 to 256")]
@@ -75,8 +75,10 @@ public sealed class UserTests : IAsyncLifetime
     {
         (await Admin.Put("/api/users/ops", """{"password": "password 1", "tags": "management, monitoring"}"""))
             .Status.ShouldBe(201);
-        (await Admin.Get("/api/users/ops"))
-            .ShouldRespond(200, """{"name":"ops","tags":["management","monitoring"],"password_hash":"","limits":{}}""");
+        (await Admin.Get("/api/users/ops")).ShouldRespond(
+            200,
+            """{"name":"ops","tags":["management","monitoring"],"password_hash":"","""
+            + """ "hashing_algorithm":"rabbit_password_hashing_sha256","limits":{}}""".Trim());
         (await Admin.Put("/api/users/ops", """{"tags": ["policymaker"]}""")).Status.ShouldBe(204);
         (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldRespond(200, """{"name":"ops","tags":["policymaker"]}""");
         (await Admin.Put("/api/users/ops", """{"password_hash": "abc"}""")).Status.ShouldBe(400);
