@@ -12,12 +12,14 @@ public sealed class AccountChangesTests
 
     public AccountChangesTests()
     {
-        _engine.Do(new CreateVirtualHost(Utf8Text.Of("other")));
+        _engine.Do(new CreateVirtualHost(Utf8Text.Of("other")) { Description = new string('d', 1_000), Tags = "a,b" });
         foreach (string user in new[] { "ada", "bob" })
         {
             _engine.Do(new SetUser(user) { PasswordHash = "hash", Role = UserRole.Monitor });
             _engine.Do(new SetPermission(new Permission(user, 0, "a", "b", "ü")));
             _engine.Do(new SetPermission(new Permission(user, 1, "", "", "")));
+            _engine.Do(new SetTopicPermission(new TopicPermission(user, 0, "events", "a", "ü")));
+            _engine.Do(new SetTopicPermission(new TopicPermission(user, 1, "events", "", "")));
             _engine.Do(new AddToken(new Token($"of {user}", user, "hash", _engine.Now + 1_000, "a test")));
         }
     }
@@ -29,6 +31,8 @@ public sealed class AccountChangesTests
     {
         _engine.Do(new SetUser(User.FirstAdmin));
         _engine.Do(new DeleteUser(User.FirstAdmin));
+        _engine.Do(new SetUser(User.Guest));
+        _engine.Do(new DeleteUser(User.Guest));
         EngineSnapshot snapshot = _engine.Engine.Capture();
         ReadOnlyMemory<byte>[] chunks = [.. snapshot.Encode(16).Select(chunk => (ReadOnlyMemory<byte>)chunk.ToArray())];
 
@@ -37,7 +41,10 @@ public sealed class AccountChangesTests
         restored.Users.ShouldBe(Accounts.Users);
         restored.Permissions.ShouldBe(Accounts.Permissions);
         restored.Tokens.ShouldBe(Accounts.Tokens);
-        (restored.Version, restored.HasHadFirstAdmin).ShouldBe((Accounts.Version, true));
+        restored.TopicPermissions.ShouldBe(Accounts.TopicPermissions);
+        restored.HasTopicPermissions("ada").ShouldBeTrue();
+        (restored.Version, restored.HasHadFirstAdmin, restored.HasHadGuest).ShouldBe((Accounts.Version, true, true));
+        QueueEngine.Restore(chunks, snapshot.StateHash).VirtualHosts().ShouldBe(_engine.Engine.VirtualHosts());
         chunks.Sum(chunk => (long)chunk.Length).ShouldBeLessThanOrEqualTo(_engine.Engine.MaxSnapshotBytes);
         Should.Throw<FormatException>(() => QueueEngine.Restore(chunks[..^1], snapshot.StateHash));
     }
@@ -48,7 +55,23 @@ public sealed class AccountChangesTests
         _engine.Do(new SetUser("ada") { Role = UserRole.Admin }).Declared.IsNew.ShouldBeFalse();
         _engine.Do(new SetUser("bob") { PasswordHash = "" });
 
-        Accounts.Users.ShouldBe([new User("ada", UserRole.Admin, "hash"), new User("bob", UserRole.Monitor, "")]);
+        Accounts.Users.Select(user => (user.Name, user.Role, user.PasswordHash))
+            .ShouldBe([("ada", UserRole.Admin, "hash"), ("bob", UserRole.Monitor, "")]);
+    }
+
+    [Fact]
+    public void A_stronger_hash_keeps_the_version_of_the_password_and_never_undoes_a_new_password()
+    {
+        long version = Accounts.FindUser("ada")!.PasswordVersion;
+        var stronger = new SetUser("ada", UserCondition.IfSamePassword) { PasswordHash = "strong", PasswordVersion = version };
+
+        _engine.Do(stronger).Refusal.ShouldBe(Refusal.None);
+        Accounts.FindUser("ada").ShouldBe(new User("ada", UserRole.Monitor, "strong") { PasswordVersion = version });
+
+        _engine.Do(new SetUser("ada") { PasswordHash = "new" });
+        _engine.Do(stronger).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new DeleteUser("ada"));
+        _engine.Do(stronger).Refusal.ShouldBe(Refusal.NoSuchUser);
     }
 
     [Fact]
@@ -58,6 +81,8 @@ public sealed class AccountChangesTests
         _engine.Do(new DeleteVirtualHost(Utf8Text.Of("other")));
 
         Accounts.Permissions.ShouldBe([new Permission("bob", 0, "a", "b", "ü")]);
+        Accounts.TopicPermissions.ShouldBe([new TopicPermission("bob", 0, "events", "a", "ü") { VirtualHostName = "/" }]);
+        Accounts.HasTopicPermissions("ada").ShouldBeFalse();
         Accounts.Tokens.Select(token => token.User).ShouldBe(["bob"]);
     }
 
@@ -82,6 +107,9 @@ public sealed class AccountChangesTests
         _engine.Do(new DeleteUser("eve")).Refusal.ShouldBe(Refusal.NoSuchUser);
         _engine.Do(new SetPermission(new Permission("eve", 0, "", "", ""))).Refusal.ShouldBe(Refusal.NoSuchUser);
         _engine.Do(new SetPermission(new Permission("ada", 2, "", "", ""))).Refusal.ShouldBe(Refusal.NoSuchVirtualHost);
+        _engine.Do(new SetTopicPermission(new TopicPermission("eve", 0, "x", "", ""))).Refusal.ShouldBe(Refusal.NoSuchUser);
+        _engine.Do(new SetTopicPermission(new TopicPermission("ada", 2, "x", "", "")))
+            .Refusal.ShouldBe(Refusal.NoSuchVirtualHost);
         _engine.Do(new AddToken(new Token("t", "eve", "", 0, ""))).Refusal.ShouldBe(Refusal.NoSuchUser);
         _engine.Do(new DeleteToken("t")).Refusal.ShouldBe(Refusal.NoSuchToken);
 
