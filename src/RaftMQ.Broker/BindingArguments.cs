@@ -23,7 +23,7 @@ public static class BindingArguments
     }
 
     /// <summary>Whether a binding has an <c>x-match</c> that a headers exchange refuses. Does not read the state.</summary>
-    internal static bool HasInvalidMatch(in Binding bind) => QueueArguments.Find(bind.Arguments, "x-match") is { } match
+    public static bool HasInvalidMatch(in Binding bind) => QueueArguments.Find(bind.Arguments, "x-match") is { } match
         && match.ToObject() is not ("all" or "any" or "all-with-x" or "any-with-x");
 
     /// <summary>

@@ -39,11 +39,18 @@ public static class ExchangeArguments
     }
 
     /// <summary>Describes in RabbitMQ's words how a declaration differs from an exchange; null if they are equivalent.</summary>
-    public static string? Inequivalence(ExchangeInfo exchange, ExchangeSettings received, string virtualHost)
+    public static string? Inequivalence(ExchangeInfo exchange, ExchangeSettings received, string virtualHost) =>
+        Difference(exchange.Settings, received) is var (name, wanted, current)
+            ? $"inequivalent arg '{name}' for exchange '{exchange.Name}' in vhost '{virtualHost}': "
+                + $"received {wanted} but current is {current}"
+            : null;
+
+    /// <summary>The first property in which a declaration differs, and both values as text; null if they are equivalent.</summary>
+    public static (string Name, string Received, string Current)? Difference(ExchangeSettings current, ExchangeSettings received)
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =
         [
-            ("type", settings => exchange.Settings.Durable is null ? NameOf(settings.Type) : TypeOf(settings)),
+            ("type", settings => current.Durable is null ? NameOf(settings.Type) : TypeOf(settings)),
             ("durable", settings => settings.Durable ?? received.Durable),
             ("auto_delete", settings => settings.AutoDelete),
             ("internal", settings => settings.IsInternal),
@@ -51,9 +58,9 @@ public static class ExchangeArguments
             (Alternate, settings =>
                 settings is { Alternate.IsEmpty: true, HasEmptyAlternate: false } ? null : settings.Alternate),
         ];
-        return compared.Where(each => !Equals(each.Get(received), each.Get(exchange.Settings))).Select(each =>
-            $"inequivalent arg '{each.Name}' for exchange '{exchange.Name}' in vhost '{virtualHost}': "
-            + $"received {Show(each.Get(received))} but current is {Show(each.Get(exchange.Settings))}").FirstOrDefault();
+        return Array.Find(compared, each => !Equals(each.Get(received), each.Get(current))) is ({ } name, var get)
+            ? (name, Show(get(received)), Show(get(current)))
+            : null;
 
         static string Show(object? value) =>
             value is null ? "none" : value is bool flag ? flag ? "'true'" : "'false'" : $"'{value}'";

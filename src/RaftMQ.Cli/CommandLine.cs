@@ -5,6 +5,7 @@ using System.CommandLine.Parsing;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Backups;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Cli.Definitions;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Cli.Inspect;
 using RaftMQ.Cli.Messages;
@@ -41,6 +42,7 @@ internal static class CommandLine
         root.Add(BindCommand.Build());
         root.Add(PolicyCommand.Build());
         root.Add(VirtualHostCommand.Build());
+        root.Add(DefinitionsCommand.Build());
         root.Add(UserCommand.Build());
         root.Add(TokenCommand.Build());
         root.Add(PublishCommand.Build());

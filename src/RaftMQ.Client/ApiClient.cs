@@ -168,6 +168,12 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             message.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         }
 
+        if (request.IsManagement && credentials is { Authorization: null, Certificate: null })
+        {
+            // /v1 treats a request without a login as one of the guest. The management API needs the guest's password.
+            message.Headers.Authorization = ClientCredentials.Basic("guest", "guest");
+        }
+
         if (request.Key is { } key)
         {
             message.Headers.Add(HeaderNames.IdempotencyKey, key);

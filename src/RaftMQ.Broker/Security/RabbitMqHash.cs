@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 
@@ -37,6 +38,14 @@ public sealed record RabbitMqHash(string Algorithm, string Base64)
         && System.Buffers.Text.Base64.IsValid(stored.AsSpan(end + 1))
             ? new RabbitMqHash(stored[Prefix.Length..end], stored[(end + 1)..])
             : null;
+
+    /// <summary>
+    /// Hashes a password as RabbitMQ does, which takes no time. The salt of the user's former hash is used again, so that the
+    /// same password is recognized as unchanged.
+    /// </summary>
+    public static RabbitMqHash OfPassword(string password, User? former) =>
+        (Parse(former?.PasswordHash ?? "") ?? PasswordHash.ReplacedSaltOf(former?.PasswordHash ?? ""))?.Of(password)
+        ?? new RabbitMqHash(Sha256, Convert.ToBase64String(RandomNumberGenerator.GetBytes(SaltBytes))).Of(password)!;
 
     /// <summary>Shows only the algorithm, so that the hash is never logged.</summary>
     public override string ToString() => Algorithm;

@@ -234,7 +234,7 @@ public sealed partial class BrokerSession
 }
 
 /// <summary>Changes of a user. A null member keeps its value.</summary>
-public sealed class UserChanges
+public sealed record UserChanges
 {
     /// <summary>The role in the whole cluster.</summary>
     public UserRole? Role { get; init; }
@@ -256,4 +256,7 @@ public sealed class UserChanges
 
     /// <summary>The limits to change. A null value removes a limit. Limits that are not named keep their values.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
+
+    /// <summary>Shows no member, so that the password is never logged.</summary>
+    public override string ToString() => nameof(UserChanges);
 }

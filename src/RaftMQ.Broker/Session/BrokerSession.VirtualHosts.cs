@@ -3,6 +3,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
@@ -131,9 +132,7 @@ public sealed partial class BrokerSession
     /// </summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
-        Definitions all = await ScanAsync(state => new Definitions(
-            [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()],
-            [.. state.Exchanges()], [.. state.Bindings()]));
+        Definitions all = await ScanAsync(DefinitionsOf);
         VirtualHostInfo[] hosts = Array.FindAll(
             all.VirtualHosts,
             host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && Caller.MaySee(host.Id));
@@ -145,6 +144,22 @@ public sealed partial class BrokerSession
             Array.FindAll(all.Exchanges, exchange => ids.Contains(exchange.VirtualHost)),
             Array.FindAll(all.Bindings, binding => ids.Contains(binding.VirtualHost)));
     }
+
+    /// <summary>Everything that an import validates a file against, read at one log index. Needs the role admin.</summary>
+    public async Task<ImportState> ReadForImportAsync()
+    {
+        await GetAccountsAsync();
+        Resource[] resources = [.. ResourceRow.OfEngine.Select(row => row.Resource)];
+        return await ScanAsync(
+            state => new ImportState(
+                DefinitionsOf(state), state.Accounts, state.Limits, resources.ToDictionary(each => each, state.Used),
+                state.VirtualHosts().SelectMany(host => resources.Select(resource => (host.Id, Resource: resource)))
+                    .ToDictionary(key => key, key => state.Used(key.Id, key.Resource))),
+            isLarge: false);
+    }
+
+    private static Definitions DefinitionsOf(QueueEngine state) => new(
+        [.. state.VirtualHosts()], [.. state.Policies()], [.. state.Queues()], [.. state.Exchanges()], [.. state.Bindings()]);
 
     private Explain OfVirtualHost(string name) => (in result) => result.Reply.Refusal switch
     {
@@ -176,3 +191,11 @@ public readonly record struct LimitUsage(string Name, long Used, long? Limit, lo
 /// <summary>Everything that is declared in some virtual hosts.</summary>
 public sealed record Definitions(
     VirtualHostInfo[] VirtualHosts, Policy[] Policies, QueueInfo[] Queues, ExchangeInfo[] Exchanges, BindingInfo[] Bindings);
+
+/// <summary>The state of the cluster before an import.</summary>
+/// <param name="Definitions">Includes the virtual hosts that are being deleted.</param>
+/// <param name="Used">The amount of each resource that the cluster uses.</param>
+/// <param name="UsedByHost">The amount of each resource that each virtual host uses.</param>
+public sealed record ImportState(
+    Definitions Definitions, Accounts Accounts, EngineLimits Limits, IReadOnlyDictionary<Resource, long> Used,
+    IReadOnlyDictionary<(uint VirtualHost, Resource Resource), long> UsedByHost);

@@ -28,7 +28,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
             credentials.RequirePrivate(url);
         }
 
-        request.Headers.Authorization = credentials.Authorization;
+        request.Headers.Authorization ??= credentials.Authorization;
         HttpResponseMessage response;
         try
         {

@@ -85,6 +85,13 @@ public static class HttpLimits
         LargestBodyBytes, (LongestEscape * (limits.MaxMessageBytes + QueueName.MaxBytes)) + BodyOverheadBytes);
 
     /// <summary>
+    /// Returns the maximum size of a definitions file in bytes: a quarter of the memory for large bodies, because the parsed file
+    /// needs several times its size. The result is between <see cref="MaxBodyBytes"/> and <see cref="LargestBodyBytes"/>.
+    /// </summary>
+    public static int MaxDefinitionBytes(EngineLimits limits, HttpOptions options) =>
+        (int)Math.Clamp(options.MaxLargeBodyBytes / 4, MaxBodyBytes(limits), LargestBodyBytes);
+
+    /// <summary>
     /// Returns the maximum size of a JSON body in bytes. This is <see cref="MaxBodyBytes"/>, capped at the memory for large
     /// bodies, because a body is copied while it is parsed. The cap always allows twice the size of the largest message.
     /// </summary>

@@ -24,20 +24,6 @@ internal sealed class ExchangeRoutes(HttpService service)
         return Utf8Text.Of(name == QueueJson.DefaultExchange ? "" : name);
     }
 
-    /// <summary>Creates the exchange that a JSON object describes, or confirms that it exists with the same settings.</summary>
-    /// <returns>Whether the exchange is new.</returns>
-    public static async Task<bool> DeclareAsync(
-        HttpContext context, uint host, Utf8Text name, ManagementFields fields, bool isImport)
-    {
-        ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
-        {
-            AutoDelete = fields.Flag("auto_delete"),
-            IsInternal = fields.Flag("internal"),
-            Durable = fields.OptionalFlag("durable") ?? isImport,
-        };
-        return await context.Session().DeclareExchangeAsync(host, name, settings);
-    }
-
     /// <summary>The default exchange of a virtual host.</summary>
     private static ExchangeInfo Default(uint host) => new(host, default, new ExchangeSettings(ExchangeType.Direct), 0);
 
@@ -68,8 +54,13 @@ internal sealed class ExchangeRoutes(HttpService service)
     {
         VirtualHostInfo host = await context.HostAsync();
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        ManagementResponse.Done(
-            context, await DeclareAsync(context, host.Id, NameOf(context), fields, isImport: false));
+        ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
+        {
+            AutoDelete = fields.Flag("auto_delete"),
+            IsInternal = fields.Flag("internal"),
+            Durable = fields.Flag("durable"),
+        };
+        ManagementResponse.Done(context, isNew: await context.Session().DeclareExchangeAsync(host.Id, NameOf(context), settings));
     }
 
     private async Task DeleteAsync(HttpContext context)

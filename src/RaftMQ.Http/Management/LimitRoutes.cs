@@ -19,7 +19,7 @@ internal sealed class LimitRoutes(HttpService service)
     /// The field of an exported parameter for the limits that only RaftMQ has. RabbitMQ ignores this field, but would refuse an
     /// unknown limit in the field <c>value</c>.
     /// </summary>
-    private const string OwnValue = "raftmq_value";
+    public const string OwnValue = "raftmq_value";
 
     private static readonly Resource[] _ofRabbitMq = [Resource.Queues, Resource.Connections];
 

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;
@@ -17,18 +16,16 @@ internal readonly struct ManagementFields(JsonElement json)
     private const string Example = "{}";
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    /// <param name="isImport">Whether an administrator imports definitions, which may be as large as the state.</param>
-    public static async Task<ManagementFields> ReadAsync(HttpService service, HttpContext context, bool isImport = false)
+    public static async Task<ManagementFields> ReadAsync(HttpService service, HttpContext context)
     {
-        (int maxBytes, int maxTokens) = isImport ? (HttpLimits.MaxBodyBytes(service.Limits), HttpLimits.MaxDefinitionTokens)
-            : (service.MaxJsonBytes, service.Bodies.MaxJsonTokens);
-        using RequestBody body = await service.Bodies.ReadAsync(context.Request, maxBytes);
+        using RequestBody body = await service.Bodies.ReadAsync(context.Request, service.MaxJsonBytes);
         if (body.Bytes.IsEmpty)
         {
             return default;
         }
 
-        var fields = new ManagementFields(await service.Bodies.ParseAsync(context.Request, body, Example, maxTokens));
+        var fields = new ManagementFields(
+            await service.Bodies.ParseAsync(context.Request, body, Example, service.Bodies.MaxJsonTokens));
         BoundedJson.RequireUnicode(body.Bytes, Example);
         return fields;
     }
@@ -58,6 +55,14 @@ internal readonly struct ManagementFields(JsonElement json)
 
     /// <summary>True or false; null if the field is missing.</summary>
     public bool? OptionalFlag(string name) => Find(name) is null ? null : Flag(name);
+
+    /// <summary>Like <see cref="OptionalFlag"/>, but refuses a value that is neither true nor false.</summary>
+    /// <exception cref="ProblemException">The field has another value.</exception>
+    public bool? Boolean(string name) => Find(name) is not { } value ? null
+        : Flag(name) ? true
+        : value.ValueKind == JsonValueKind.False || (value.ValueKind == JsonValueKind.String && value.ValueEquals("false"u8))
+            ? false
+        : throw Refused(name, "true or false");
 
     /// <summary>An integer; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
@@ -89,10 +94,12 @@ internal readonly struct ManagementFields(JsonElement json)
         where T : class =>
         Find(name) is { } value ? JsonBody.Bind<T>(value, $"\"{name}\"", Example) : null;
 
-    /// <summary>The names of the fields that are lists with at least one item.</summary>
-    public IEnumerable<string> NamesOfLists() => json.ValueKind != JsonValueKind.Object ? [] : json.EnumerateObject()
-        .Where(field => field.Value.ValueKind == JsonValueKind.Array && field.Value.GetArrayLength() > 0)
-        .Select(field => field.Name);
+    /// <summary>Whether a field exists, and is neither null, false nor empty.</summary>
+    public bool HasContent(string name) => Find(name) is { } value && HasContent(value);
+
+    /// <summary>The names of the fields that are neither null, false nor empty.</summary>
+    public IEnumerable<string> NamesWithContent() => json.ValueKind != JsonValueKind.Object ? []
+        : json.EnumerateObject().Where(field => HasContent(field.Value)).Select(field => field.Name);
 
     /// <summary>A list of objects; empty if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>
@@ -113,6 +120,14 @@ internal readonly struct ManagementFields(JsonElement json)
 
     private JsonElement? Find(string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out JsonElement value) ? value : null;
+
+    private static bool HasContent(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Array => value.GetArrayLength() > 0,
+        JsonValueKind.Object => value.EnumerateObject().Any(),
+        JsonValueKind.String => !value.ValueEquals(""u8),
+        _ => value.ValueKind is JsonValueKind.True or JsonValueKind.Number,
+    };
 
     private static FieldTable ToTable(string name, JsonElement value)
     {

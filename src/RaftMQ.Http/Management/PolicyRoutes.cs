@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Management;
@@ -50,52 +51,52 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         return new() { ["vhost"] = host, ["component"] = OperatorComponent, ["name"] = $"{policy.Name}", ["value"] = value };
     }
 
-    /// <summary>
-    /// Creates or replaces the policy that a JSON object describes. The response warns about keys that have no effect.
-    /// </summary>
+    /// <summary>Reads and validates a policy of a request or a definitions file. Changes nothing.</summary>
     /// <param name="host">The id of the virtual host.</param>
-    /// <param name="fields">The policy's pattern, definition, priority and <c>apply-to</c>.</param>
-    /// <param name="isImport">Whether the policy comes from a file, which may have the mirroring keys of RabbitMQ 3.</param>
-    public async Task SetAsync(HttpContext context, uint host, string name, ManagementFields fields, bool isImport)
+    /// <param name="fields">The policy's pattern, priority and <c>apply-to</c>.</param>
+    /// <param name="definition">The keys. The mirroring keys of RabbitMQ 3 are accepted.</param>
+    /// <exception cref="ProblemException">The policy is not valid. The text does not name the policy.</exception>
+    public static Policy Read(uint host, string name, ManagementFields fields, FieldTable definition, bool isOperator)
     {
         string applyTo = fields.Text("apply-to") ?? "all";
         if (!_scopes.TryGetValue(applyTo, out PolicyScope scope))
         {
-            throw Refused(name, $"apply-to '{applyTo}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
+            throw Refused($"apply-to '{applyTo}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
         }
 
         var head = new Policy(
             host, Utf8Text.Of(name), Utf8Text.Of(fields.Required("pattern")), fields.Number("priority") ?? 0,
             new SettingChanges());
-        Policy policy = Policy.Create(head, isOperator, scope, fields.Table("definition"), out string? error)
-            ?? throw Refused(name, error!);
-        HashSet<string> keys = [.. fields.Object("definition").Names()];
-        RabbitKey[] idle = [.. SettingTable.KeysWithoutEffect.Where(key => keys.Contains(key.Name))];
-        if (!isImport && Array.Find(idle, key => key.Use == KeyUse.Removed) is { } removed)
-        {
-            throw Refused(name, $"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
-        }
+        return Policy.Create(head, isOperator, scope, definition, out string? error) ?? throw Refused(error!);
+    }
 
-        await context.Session().SetPolicyAsync(policy);
-        if (idle.Length > 0)
+    /// <summary>Names the keys of a policy that have no effect, and the queue types that its keys exclude.</summary>
+    public static IEnumerable<string> WarningsOf(Policy policy)
+    {
+        if (IdleKeysOf(policy) is [_, ..] idle)
         {
-            ManagementResponse.Warn(context, $"policy '{name}': no effect: {string.Join(", ", idle.Select(key => key.Name))}");
+            yield return $"no effect: {string.Join(", ", idle.Select(key => key.Name))}";
         }
 
         foreach (QueueType type in (QueueType[])[QueueType.Classic, QueueType.Quorum])
         {
-            if ((Policy.TargetsOf(scope) & ~policy.Targets).HasFlag(type == QueueType.Classic ? Targets.Classic : Targets.Quorum))
+            Targets target = type == QueueType.Classic ? Targets.Classic : Targets.Quorum;
+            if ((Policy.TargetsOf(policy.Scope) & ~policy.Targets).HasFlag(target))
             {
-                ManagementResponse.Warn(
-                    context, $"policy '{name}': does not apply to {QueueArguments.NameOf(type)} queues, which lack a key");
+                yield return $"does not apply to {QueueArguments.NameOf(type)} queues, which lack a key";
             }
         }
     }
 
+    private static RabbitKey[] IdleKeysOf(Policy policy)
+    {
+        JsonObject keys = FieldJson.ToNode(policy.Definition);
+        return [.. SettingTable.KeysWithoutEffect.Where(key => keys.ContainsKey(key.Name))];
+    }
+
     private static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
 
-    private static ProblemException Refused(string name, string why) =>
-        new(Problem.Of(Reason.BadValue, $"policy '{name}': {why}"));
+    private static ProblemException Refused(string why) => new(Problem.Of(Reason.BadValue, why));
 
     private async Task ListAsync(HttpContext context)
     {
@@ -120,7 +121,18 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
         string name = context.RouteText("policy");
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
         bool isNew = await FindAsync(context, host, name) is null;
-        await SetAsync(context, host.Id, name, fields, isImport: false);
+        Policy policy = Read(host.Id, name, fields, fields.Table("definition"), isOperator);
+        if (Array.Find(IdleKeysOf(policy), key => key.Use == KeyUse.Removed) is { } removed)
+        {
+            throw Refused($"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
+        }
+
+        await context.Session().SetPolicyAsync(policy);
+        foreach (string warning in WarningsOf(policy))
+        {
+            ManagementResponse.Warn(context, $"policy '{name}': {warning}");
+        }
+
         ManagementResponse.Done(context, isNew);
     }
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
-using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -25,27 +24,11 @@ internal sealed class QueueRoutes(HttpService service)
         routes.MapDelete("/queues/{vhost}/{queue}/contents", PurgeAsync).Requires(Requirement.UsesVirtualHost);
     }
 
-    /// <summary>Creates the queue that a JSON object describes, or confirms that it exists with the same settings.</summary>
-    /// <returns>Whether the queue is new.</returns>
-    public static async Task<bool> DeclareAsync(
-        HttpContext context, VirtualHostInfo host, string queue, ManagementFields fields, bool isImport)
+    /// <summary>The names of the arguments of a queue that have no effect.</summary>
+    public static string[] IdleArguments(FieldTable arguments)
     {
-        if (isImport && fields.NativeObject<QueueSettingValues>(DefinitionRoutes.NativeField) is { } settings)
-        {
-            return await context.Session().DeclareQueueAsync(
-                QueueName.Of(queue, host.Id), QueueDeclaration.Of(SettingValues.ToChanges(settings)));
-        }
-
-        FieldTable arguments = fields.Table("arguments");
-        bool isNew = await context.Session().DeclareQueueAsync(
-            host, Utf8Text.Of(queue), arguments, fields.OptionalFlag("durable") ?? isImport, fields.Flag("auto_delete"));
         List<Field> written = [.. arguments];
-        if (written.Select(field => $"{new Utf8Text(field.Name)}").Except(_argumentsWithEffect).ToArray() is [_, ..] idle)
-        {
-            ManagementResponse.Warn(context, $"queue '{queue}': no effect: {string.Join(", ", idle)}");
-        }
-
-        return isNew;
+        return [.. written.Select(field => $"{new Utf8Text(field.Name)}").Except(_argumentsWithEffect)];
     }
 
     private static async Task PurgeAsync(HttpContext context)
@@ -88,7 +71,13 @@ internal sealed class QueueRoutes(HttpService service)
         }
 
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        ManagementResponse.Done(context, await DeclareAsync(context, host, name, fields, isImport: false));
+        FieldTable arguments = fields.Table("arguments");
+        ManagementResponse.Done(context, isNew: await context.Session().DeclareQueueAsync(
+            host, Utf8Text.Of(name), arguments, fields.Flag("durable"), fields.Flag("auto_delete")));
+        if (IdleArguments(arguments) is [_, ..] idle)
+        {
+            ManagementResponse.Warn(context, $"queue '{name}': no effect: {string.Join(", ", idle)}");
+        }
     }
 
     private static async Task DeleteAsync(HttpContext context)

@@ -42,18 +42,23 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     }
 
     /// <summary>For a topic exchange, the number of words in the routing key; otherwise 0.</summary>
-    public int Words => source.Settings.Type == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
+    public int Words => WordsOf(source.Settings.Type, routingKey);
 
     /// <summary>
     /// The number of bindings that this binding counts as for the limits. A long topic pattern counts as several bindings,
     /// because removing it takes longer.
     /// </summary>
-    public int Weight => Math.Max(1, (Words + WordsPerWeight - 1) / WordsPerWeight);
+    public int Weight => WeightOf(source.Settings.Type, routingKey);
 
     /// <summary>The <see cref="Footprint"/> of the binding.</summary>
-    public int MemoryBytes => field > 0 ? field : field = Footprint.Binding
+    public int MemoryBytes => field > 0 ? field : field = MemoryBytesOf(routingKey, arguments, Identity.Bytes.Length);
+
+    public static int WeightOf(ExchangeType source, Utf8Text routingKey) =>
+        Math.Max(1, (WordsOf(source, routingKey) + WordsPerWeight - 1) / WordsPerWeight);
+
+    public static int MemoryBytesOf(Utf8Text routingKey, FieldTable arguments, int identityBytes) => Footprint.Binding
         + (Footprint.BindingPart * Operations.Bind.PartsOf(routingKey, arguments))
-        + (Footprint.PerEncodedByte * Identity.Bytes.Length);
+        + (Footprint.PerEncodedByte * identityBytes);
 
     public void Write(PayloadWriter writer)
     {
@@ -69,6 +74,9 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         Queue is null,
         routingKey,
         arguments);
+
+    private static int WordsOf(ExchangeType source, Utf8Text routingKey) =>
+        source == ExchangeType.Topic ? routingKey.Bytes.Span.Count((byte)'.') + 1 : 0;
 
     private void WriteFields(PayloadWriter writer)
     {

@@ -123,9 +123,12 @@ internal sealed class EngineState
     /// </summary>
     public RequestResult CheckMemory(VirtualHostState host, long bytes, Growth growth)
     {
-        long kept = (host.Used(Resource.MemoryBytes) + bytes) * (int)growth / (Parts - (int)growth);
+        long kept = ReserveOf(host.Used(Resource.MemoryBytes) + bytes, growth);
         return bytes <= 0 ? default : Check(host, Resource.MemoryBytes, bytes + kept);
     }
+
+    /// <summary>The bytes that must stay free beside the used bytes of a virtual host.</summary>
+    public static long ReserveOf(long usedBytes, Growth growth) => usedBytes * (int)growth / (Parts - (int)growth);
 
     /// <summary>
     /// Checks the memory for a new consumer or idempotency key. Clients need consumers and keys to consume messages, and

@@ -44,7 +44,9 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     public bool IsDeleted { get; set; }
 
     /// <summary>The <see cref="Footprint"/> of the exchange.</summary>
-    public int MemoryBytes =>
+    public int MemoryBytes => MemoryBytesOf(name, settings);
+
+    public static int MemoryBytesOf(Utf8Text name, in ExchangeSettings settings) =>
         Footprint.Exchange + (Footprint.PerEncodedByte * (name.Bytes.Length + settings.Alternate.Bytes.Length))
         + settings.Arguments.Encoded.Length;
 

@@ -307,7 +307,7 @@ public sealed class ManagementApiTests
         definitions.ShouldContain("""{"x-delivery-limit":3,"x-dead-letter-exchange":"dead","x-queue-type":"quorum"}""");
         (await first.Get("/api/definitions")).Json.GetProperty("policies").GetRawText()
             .ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
-        (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(404);
+        (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(400);
     }
 
     [Fact]

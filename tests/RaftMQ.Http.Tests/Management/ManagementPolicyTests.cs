@@ -103,12 +103,10 @@ public sealed class ManagementPolicyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_response_names_arguments_without_effect_and_what_an_import_skips()
+    public async Task The_response_names_arguments_without_effect()
     {
         (await _service.Put(Queue, """{"arguments":{"x-queue-mode":"lazy","x-max-length":1,"x-typo":1}}""")).Header(Warning)
             .ShouldBe("queue 'jobs': no effect: x-queue-mode, x-typo");
-        (await _service.Post("/api/definitions", """{"users":[{}],"permissions":[],"parameters":[{"component":"shovel"}]}"""))
-            .Header(Warning).ShouldBe("not imported: users, parameters of 'shovel'");
     }
 
     [Fact]

@@ -131,7 +131,6 @@ internal static class ExpectedAccess
             GET /v1/connections
             GET /api/nodes
             GET /api/nodes/{node}
-            GET /api/definitions
             GET /api/connections
             GET /api/connections/{connection}
             GET /api/connections/{connection}/channels
@@ -178,6 +177,7 @@ internal static class ExpectedAccess
             DELETE /api/vhosts/{vhost}
             PUT /api/operator-policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/operator-policies/{vhost}/{policy}
+            GET /api/definitions
             POST /api/definitions | {}
             POST /api/definitions/{vhost} | {}
             GET /api/users

@@ -1,20 +1,88 @@
+using System.Text;
+using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Management;
 
 /// <summary>Imports a definitions file of RabbitMQ or RaftMQ (<c>docs/reference/definitions.md</c>).</summary>
 public static class DefinitionImport
 {
+    /// <summary>The end of the sentence "send …" in the error for a file that is not JSON.</summary>
+    internal const string Example = "a definitions file, which is one JSON object in UTF-8";
+
+    /// <summary>The maximum number of requests that an import executes concurrently.</summary>
+    private const int AtOnce = 100;
+
     /// <summary>
     /// Validates a whole file, and then imports it unless it has problems. A file that is not JSON yields a report, too. An
     /// import is safe to repeat.
     /// </summary>
-    /// <param name="session">The session of an administrator.</param>
+    /// <param name="session">The session of an administrator. It may do everything afterwards, whatever the file changes.</param>
     /// <param name="document">The content of the file.</param>
     /// <param name="virtualHost">The existing virtual host that gets all items; null for a file of a whole cluster.</param>
     /// <exception cref="ProblemException">The cluster is not available, or has changed since the validation.</exception>
-    public static Task<ImportReport> RunAsync(
-        BrokerSession session, ReadOnlyMemory<byte> document, ImportOptions options, string? virtualHost = null) =>
-        throw new NotImplementedException();
+    public static async Task<ImportReport> RunAsync(
+        BrokerSession session, ReadOnlyMemory<byte> document, ImportOptions options, string? virtualHost = null)
+    {
+        JsonElement json;
+        try
+        {
+            document = document[WithoutByteOrderMark(document.Span, Range.All)];
+            BoundedJson.CountTokens(document.Span, Example, HttpLimits.MaxDefinitionTokens);
+            json = BoundedJson.Parse(document.Span, Example);
+            BoundedJson.RequireUnicode(document.Span, Example);
+        }
+        catch (ProblemException unreadable)
+        {
+            return ImportNotes.OfUnreadableFile(unreadable.Problem.Text, options);
+        }
+
+        return await RunAsync(session, json, options, virtualHost);
+    }
+
+    /// <inheritdoc cref="RunAsync(BrokerSession, ReadOnlyMemory{byte}, ImportOptions, string?)"/>
+    internal static async Task<ImportReport> RunAsync(
+        BrokerSession session, JsonElement document, ImportOptions options, string? virtualHost)
+    {
+        await session.KeepAdminRightsAsync();
+        if (document.ValueKind != JsonValueKind.Object)
+        {
+            return ImportNotes.OfUnreadableFile($"it is {JsonKind.Describe(document)}; send {Example}", options);
+        }
+
+        var plan = new ImportPlan(session, await session.ReadForImportAsync(), new ManagementFields(document), options);
+        plan.Read(virtualHost);
+        ImportReport report = plan.Notes.ToReport();
+        foreach (IGrouping<ImportStage, ImportStep> stage in report is { Accepted: true, DryRun: false } ? plan.Stages : [])
+        {
+            // Users go one by one. A user may need a password hash, and a login waits for all hashes that were requested before.
+            foreach (ImportStep[] steps in stage.Chunk(stage.Key == ImportStage.Users ? 1 : AtOnce))
+            {
+                await Task.WhenAll(steps.Select(ExecuteAsync));
+            }
+        }
+
+        return report;
+    }
+
+    /// <summary>Narrows a part of a body to the text after the byte order mark, which editors on Windows write.</summary>
+    internal static Range WithoutByteOrderMark(ReadOnlySpan<byte> body, Range part) =>
+        body[part].StartsWith(Encoding.UTF8.Preamble) ? (part.Start.Value + Encoding.UTF8.Preamble.Length)..part.End : part;
+
+    private static async Task ExecuteAsync(ImportStep step)
+    {
+        try
+        {
+            await step.ExecuteAsync();
+        }
+        catch (ProblemException refused)
+        {
+            Problem stopped = Problem.Of(
+                refused.Problem.Reason, $"the import has stopped at {step.Item.NoteOf(refused.Problem.Text).Line}",
+                "a part of the file is imported, so repeat the import");
+            throw new ProblemException(stopped with { RetryAfterSeconds = refused.Problem.RetryAfterSeconds });
+        }
+    }
 }

@@ -84,13 +84,17 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
     /// <summary>
     /// Parses a body. The parsed JSON counts towards the memory for large bodies until <see cref="Release"/> is called.
     /// </summary>
+    /// <param name="part">Where the JSON is in the body; null for the whole body.</param>
     /// <exception cref="ProblemException">The body is not JSON, has too many tokens, or exceeds the free memory.</exception>
-    public ValueTask<JsonElement> ParseAsync(HttpRequest request, RequestBody body, string example, int maxTokens)
+    public ValueTask<JsonElement> ParseAsync(
+        HttpRequest request, RequestBody body, string example, int maxTokens, Range? part = null)
     {
+        Range json = part ?? Range.All;
+
         // Estimate the memory for parsing. A body has at most as many tokens as bytes, so a very small body needs no counting.
         long bytes = body.Bytes.Length;
         bytes += bytes * (1 + TokenBytes) <= SmallJsonBytes ? 0
-            : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes, example, maxTokens);
+            : (long)TokenBytes * BoundedJson.CountTokens(body.Bytes[json], example, maxTokens);
         if (bytes > SmallJsonBytes)
         {
             BodyMemory.Share share = body.KeepShare() ?? new BodyMemory.Share(_budget, request.HttpContext);
@@ -101,8 +105,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
             }
         }
 
-        return bytes < UnpooledJsonBytes || maxLargeBytes >= AmpleBytes ? new(BoundedJson.Parse(body.Bytes, example))
-            : new(ParseOnOwnThreadAsync(body, example));
+        return bytes < UnpooledJsonBytes || maxLargeBytes >= AmpleBytes ? new(BoundedJson.Parse(body.Bytes[json], example))
+            : new(ParseOnOwnThreadAsync(body, json, example));
     }
 
     /// <summary>Frees the memory share of a parsed body, at the end of its request.</summary>
@@ -112,8 +116,8 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
     /// Parses a body on a new thread. The parser rents buffers as large as the body, and the shared pool keeps one buffer of each
     /// size for each thread. These buffers are freed when the thread ends.
     /// </summary>
-    private static Task<JsonElement> ParseOnOwnThreadAsync(RequestBody body, string example) => Task.Factory.StartNew(
-        () => BoundedJson.Parse(body.Bytes, example), CancellationToken.None, TaskCreationOptions.LongRunning,
+    private static Task<JsonElement> ParseOnOwnThreadAsync(RequestBody body, Range json, string example) => Task.Factory.StartNew(
+        () => BoundedJson.Parse(body.Bytes[json], example), CancellationToken.None, TaskCreationOptions.LongRunning,
         TaskScheduler.Default);
 
     /// <summary>

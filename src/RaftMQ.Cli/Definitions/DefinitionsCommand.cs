@@ -1,0 +1,150 @@
+using System.CommandLine;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Cli.Definitions;
+
+/// <summary><c>raftmq definitions</c>: users, virtual hosts, policies, queues, exchanges and bindings as one file.</summary>
+internal static class DefinitionsCommand
+{
+    private const string Standard = "-";
+
+    public static Command Build() => new CommandWithExample(
+        "definitions", "Export and import users, policies, queues, exchanges and bindings, in RabbitMQ's format.",
+        "raftmq definitions import definitions.json --dry-run")
+    {
+        Export(), Import(),
+    };
+
+    private static Command Export()
+    {
+        var file = new Argument<string>("FILE")
+        {
+            Description = "The file to write, or - for standard output. Only its owner can read the file.",
+            DefaultValueFactory = _ => Standard,
+        };
+        var command = new CommandWithExample(
+            "export", "Write the definitions as JSON.", "raftmq definitions export definitions.json") { file };
+        return ForWholeCluster(command.Runs(async call =>
+        {
+            call.Api.RequirePrivate();
+            ApiReply reply = await call.Api.ExportDefinitionsAsync(call.Cancellation);
+            Write(call.Get(file), reply.Required());
+            string[] users =
+            [
+                .. reply.Items("users").Where(user => user.TryGetProperty("raftmq_password_hash", out _))
+                    .Select(user => $"{user.GetProperty("name")}"),
+            ];
+            if (users.Length > 0)
+            {
+                await Console.Error.WriteLineAsync(
+                    $"warning: in RabbitMQ these users would have no password, as it cannot read their hash: {string.Join(", ", users)}");
+            }
+        }));
+    }
+
+    private static Command Import()
+    {
+        var file = new Argument<string>("FILE") { Description = "A definitions file of RabbitMQ or RaftMQ, or - for standard input." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Check the file and print the report, but change nothing." };
+        var skip = new Option<bool>("--skip-unsupported")
+        {
+            Description = "Leave out what RaftMQ does not have, such as shovels and streams, instead of refusing the file.",
+        };
+        var command = new CommandWithExample(
+            "import", "Check a whole file, then add its definitions. Safe to repeat.",
+            "raftmq definitions import definitions.json --dry-run") { file, dryRun, skip };
+        return ForWholeCluster(command.Runs(async call =>
+        {
+            ReadOnlyMemory<byte> document = await ReadAsync(call.Get(file));
+            call.Api.RequirePrivate();
+            ApiReply<ImportReport> reply =
+                await call.Api.ImportDefinitionsAsync(document, new(call.Get(dryRun), call.Get(skip)), call.Cancellation);
+            reply.Required("repeat the command, which is safe");
+            call.Print(reply, TextOf(reply.Value));
+            if (!reply.Value.Accepted)
+            {
+                string advice = reply.Value.Problems.All(note => note.Unsupported) ? "add --skip-unsupported to import the rest"
+                    : "correct the file";
+                throw new CommandFailedException(ExitCode.ClusterRefused, $"the file is refused, and nothing was changed; {advice}");
+            }
+        }));
+    }
+
+    private static Command ForWholeCluster(Command command)
+    {
+        command.Options.Single(option => option.Name == "--vhost").Description =
+            "Only this virtual host, without users. [default: the whole cluster]";
+        return command;
+    }
+
+    private static string TextOf(ImportReport report)
+    {
+        string counts = report.Counts.Count == 0 ? "nothing"
+            : string.Join(", ", report.Counts.Select(count => $"{count.Value} {PluralOf(count.Key, count.Value)}"));
+        return string.Join('\n', (string[])
+        [
+            .. report.Warnings.Select(note => $"warning: {note.Line}"),
+            .. report.Skipped.Select(note => $"left out: {note.Line}"),
+            .. report.Problems.Select(note => $"{(note.Unsupported ? "unsupported" : "invalid")}: {note.Line}"),
+            .. report.Omitted > 0 ? [$"{report.Omitted} more notes are not shown"] : Array.Empty<string>(),
+            .. report.Accepted ? [$"{(report.DryRun ? "would import" : "imported")} {counts}"] : Array.Empty<string>(),
+        ]);
+
+        static string PluralOf(string kind, int count) => count == 1 ? kind : kind.EndsWith('y') ? $"{kind[..^1]}ies" : $"{kind}s";
+    }
+
+    private static async Task<ReadOnlyMemory<byte>> ReadAsync(string path)
+    {
+        try
+        {
+            await using Stream input = path == Standard ? Console.OpenStandardInput() : File.OpenRead(path);
+            byte[] bytes = GC.AllocateUninitializedArray<byte>(HttpLimits.LargestBodyBytes + 1);
+            int length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false);
+            return length < bytes.Length ? bytes.AsMemory(0, length) : throw new CommandFailedException(
+                ExitCode.Configuration, $"the file has more than {HttpLimits.LargestBodyBytes} bytes; import it in parts");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"{failure.Message.TrimEnd('.')}; name a file that this user can read");
+        }
+    }
+
+    /// <summary>Writes indented JSON. The file has password hashes, so a file that exists loses its other readers first.</summary>
+    private static void Write(string path, JsonElement document)
+    {
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        try
+        {
+            var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, BufferSize = 0 };
+            if (!OperatingSystem.IsWindows())
+            {
+                options.UnixCreateMode = OwnerOnly;
+            }
+
+            using Stream output = path == Standard ? Console.OpenStandardOutput() : new FileStream(path, options);
+            if (output is FileStream file && !OperatingSystem.IsWindows()
+                && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
+            {
+                File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
+            }
+
+            using (var writer = new Utf8JsonWriter(
+                output, new JsonWriterOptions { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+            {
+                document.WriteTo(writer);
+            }
+
+            output.Write("\n"u8);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandFailedException(
+                ExitCode.Configuration, $"{failure.Message.TrimEnd('.')}; name a file that this user can write");
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary>Plans the users, permissions and topic permissions of a definitions file.</summary>
+/// <param name="rabbitVersion">The version that has exported the file, if the file names it.</param>
+internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
+{
+    /// <summary>
+    /// How many clear passwords of a file get a strong hash during the import. Each takes 0.1 s or more. The others get
+    /// RabbitMQ's hash, which the first login replaces.
+    /// </summary>
+    public const int MaxStrongHashes = 20;
+
+    private static readonly string[] _userFields =
+    [
+        "name", "password", "password_hash", "hashing_algorithm", "tags", "administrator", "limits", "permissions",
+        "raftmq_password_hash", DefinitionExport.NativeField,
+    ];
+
+    private readonly Accounts _accounts = plan.State.Accounts;
+    private readonly HashSet<string> _inFile = [];
+    private int _clearPasswords;
+
+    private BrokerSession Session => plan.Session;
+
+    public void Read()
+    {
+        (int users, int permissions, int topics) =
+            (_accounts.Users.Count(), _accounts.Permissions.Count(), _accounts.TopicPermissions.Count());
+        plan.ForEach("users", "user", _userFields, (item, fields) => ReadUser(item, fields, users), isInHost: false);
+        plan.ForEach(
+            "permissions", "permission", ["user", "configure", "write", "read"],
+            (item, fields) => ReadPermission(item, fields, permissions), fields => fields.Required("user"));
+        plan.ForEach(
+            "topic_permissions", "topic permission", ["user", "exchange", "write", "read"],
+            (item, fields) => ReadTopicPermission(item, fields, topics),
+            fields => $"{fields.Required("user")}' for exchange '{fields.Required("exchange")}");
+    }
+
+    private void ReadUser(ImportItem item, ManagementFields fields, int existing)
+    {
+        _inFile.Add(item.Name);
+        User? former = _accounts.FindUser(item.Name);
+        UserChanges changes = UserRoutes.Read(item.Name, fields, warning => plan.Notes.Warn(item, warning), rabbitVersion);
+        if (changes.Password is { Length: > 0 } password && ++_clearPasswords > MaxStrongHashes)
+        {
+            changes = changes with { Password = null, PasswordHash = RabbitMqHash.OfPassword(password, former).Stored };
+            plan.Notes.Warn(
+                item, $"the file has more than {MaxStrongHashes} clear passwords, so the strong hash is made at the first login");
+        }
+
+        bool isOwn = item.Name == Session.Caller.Login.User && (former is not null || IsBuiltInGuest(item.Name));
+        var step = new ImportStep(
+            isOwn ? ImportStage.OwnUser : ImportStage.Users, item, () => Session.SetUserAsync(item.Name, changes));
+        if (plan.Set(step) && former is null)
+        {
+            plan.Limits.AddAccount(item, existing);
+        }
+    }
+
+    private void ReadPermission(ImportItem item, ManagementFields fields, int existing)
+    {
+        PlannedHost host = plan.HostOf(item);
+        Permission permission = PermissionRoutes.Read(UserOf(fields), host.Id, fields);
+        var step = new ImportStep(
+            ImportStage.Permissions, item, () => Session.SetPermissionAsync(permission with { VirtualHost = host.Id }));
+        if (plan.Set(step) && _accounts.FindPermission(permission.User, host.Id) is null)
+        {
+            plan.Limits.AddAccount(item, existing);
+        }
+    }
+
+    private void ReadTopicPermission(ImportItem item, ManagementFields fields, int existing)
+    {
+        PlannedHost host = plan.HostOf(item);
+        TopicPermission topic = PermissionRoutes.ReadTopic(UserOf(fields), host.Id, fields);
+        var step = new ImportStep(
+            ImportStage.TopicPermissions, item, () => Session.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }));
+        if (plan.Set(step) && _accounts.FindTopicPermission(topic.User, host.Id, topic.Exchange) is null)
+        {
+            plan.Limits.AddAccount(item, existing);
+        }
+    }
+
+    /// <exception cref="ProblemException">The user is neither in the file nor in the cluster.</exception>
+    private string UserOf(ManagementFields permission) => permission.Required("user") is var user
+        && (_inFile.Contains(user) || _accounts.FindUser(user) is not null || IsBuiltInGuest(user))
+        ? user
+        : throw ImportPlan.Invalid("the user does not exist", "add it to the list users, or create it first");
+
+    private bool IsBuiltInGuest(string user) => user == User.Guest && Session.HasBuiltInGuest(_accounts);
+}

@@ -1,0 +1,204 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Http.Policies;
+using RaftMQ.Http.Queues;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary>
+/// Writes a definitions file that RabbitMQ and RaftMQ can both import. Whatever RabbitMQ would refuse is in fields named
+/// <c>raftmq_*</c>, which RabbitMQ ignores.
+/// </summary>
+internal sealed class DefinitionExport(HttpContext context, Definitions definitions, bool isWhole)
+{
+    /// <summary>The field that holds the exact <c>/v1</c> form of a queue or a policy.</summary>
+    public const string NativeField = "raftmq_native";
+
+    /// <summary>The field that holds all keys of a policy, if RabbitMQ would refuse some of them.</summary>
+    public const string OwnDefinition = "raftmq_definition";
+
+    /// <summary>The list of the policies that have no key of RabbitMQ.</summary>
+    public const string OwnPolicies = "raftmq_policies";
+
+    /// <summary>The field that marks an operator policy in <see cref="OwnPolicies"/>.</summary>
+    public const string OperatorField = "operator";
+
+    public const string FormatField = "rabbitmq_definition_format";
+    public const string SingleHostFormat = "single_virtual_host";
+
+    private static readonly RabbitKey[] _keys = [.. SettingTable.Rows.SelectMany(row => row.Keys), .. SettingTable.KeysWithoutEffect];
+
+    private static readonly string[] _keysThatRabbitMqRefuses =
+        [.. _keys.Where(key => (key.Use & (KeyUse.Extension | KeyUse.Removed)) != 0).Select(key => key.Name)];
+
+    /// <summary>The fields of <see cref="QueueJson"/> that describe a definition, and not its state.</summary>
+    private static readonly string[] _definitionFields =
+    [
+        "name", "vhost", "type", "durable", "auto_delete", "internal", "arguments", "source", "destination", "destination_type",
+        "routing_key",
+    ];
+
+    private readonly Dictionary<uint, string> _hosts = definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
+
+    /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
+    /// <param name="version">The version of RaftMQ.</param>
+    public async Task WriteAsync(Accounts? accounts, string version)
+    {
+        foreach (string[] names in accounts?.Users.Where(UserRoutes.HasOwnHash).Select(user => user.Name).Chunk(10) ?? [])
+        {
+            ManagementResponse.Warn(context, $"no password in RabbitMQ, which cannot read the hash: {string.Join(", ", names)}");
+        }
+
+        await using Utf8JsonWriter writer = ManagementResponse.Begin(context);
+        writer.WriteStartObject();
+        writer.WriteString("rabbit_version", NodeRoutes.RabbitMqVersion);
+        writer.WriteString("rabbitmq_version", NodeRoutes.RabbitMqVersion);
+        writer.WriteString("product_name", "RaftMQ");
+        writer.WriteString("product_version", version);
+        writer.WriteString(FormatField, isWhole ? "cluster" : SingleHostFormat);
+        if (!isWhole && definitions.VirtualHosts is [var only])
+        {
+            writer.WriteString("original_vhost_name", $"{only.Name}");
+            writer.WritePropertyName("metadata");
+            VirtualHostRoutes.Describe(only)["metadata"]!.WriteTo(writer);
+        }
+
+        foreach ((string name, IEnumerable<JsonObject> items) in (accounts is null ? [] : ListsOf(accounts)).Concat(ListsOfHosts()))
+        {
+            writer.WritePropertyName(name);
+            await ManagementResponse.WriteListAsync(context, writer, items);
+        }
+
+        writer.WriteEndObject();
+    }
+
+    private static JsonObject ObjectOf<T>(T value) => JsonSerializer.SerializeToNode(value, HttpJson.TypeOf<T>())!.AsObject();
+
+    private static JsonObject WithoutState(JsonObject described) => new(
+        described.Where(field => _definitionFields.Contains(field.Key))
+            .Select(field => KeyValuePair.Create(field.Key, field.Value?.DeepClone())));
+
+    private static JsonObject KeysOfRabbitMq(Policy policy)
+    {
+        JsonObject keys = FieldJson.ToNode(policy.Definition);
+        Array.ForEach(_keysThatRabbitMqRefuses, name => keys.Remove(name));
+        return keys;
+    }
+
+    private static JsonObject DescribePolicy(Policy policy, string host)
+    {
+        JsonObject keys = KeysOfRabbitMq(policy);
+        bool isParameter = policy.IsOperator && keys.Count > 0;
+        JsonObject described = isParameter ? PolicyRoutes.ParameterOf(policy, host) : PolicyRoutes.Describe(policy, host);
+        JsonNode owner = isParameter ? described["value"]! : described;
+        if (policy.Kind == PolicyKind.Native)
+        {
+            JsonObject native = ObjectOf(PolicyEndpoints.ResponseOf(policy));
+            native.Remove("policy");
+            described[NativeField] = native;
+        }
+        else if (keys.Count > 0 && keys.Count < owner["definition"]!.AsObject().Count)
+        {
+            described[OwnDefinition] = FieldJson.ToNode(policy.Definition);
+            owner["definition"] = keys;
+        }
+
+        if (policy.IsOperator && !isParameter)
+        {
+            described[OperatorField] = true;
+        }
+
+        return described;
+    }
+
+    private static JsonObject DescribeQueue(QueueInfo queue, string host)
+    {
+        JsonObject arguments = FieldJson.ToNode(queue.Declaration.CurrentArguments);
+        var described = new JsonObject
+        {
+            ["name"] = queue.Name.ToString(),
+            ["vhost"] = host,
+            ["durable"] = queue.Declaration.Durable ?? true,
+            ["auto_delete"] = queue.Declared.AutoDelete,
+            ["arguments"] = arguments,
+        };
+        if (queue.Declaration.Type == QueueType.Native)
+        {
+            described[NativeField] = ObjectOf(SettingValues.Of(queue.Declaration.Settings, queue.Declaration.Sets));
+            ChooseType(arguments, queue.Declared.AutoDelete);
+        }
+
+        return described;
+    }
+
+    /// <summary>
+    /// A native queue may have arguments of both queue types, but RabbitMQ refuses those of the other type. So this method names
+    /// the type that the arguments need. If they need both, the queue is classic and loses the arguments of a quorum queue.
+    /// </summary>
+    private static void ChooseType(JsonObject arguments, bool isAutoDelete)
+    {
+        RabbitKey[] used = Array.FindAll(_keys, key => arguments.ContainsKey(key.Argument));
+        RabbitKey[] ofQuorum = Array.FindAll(used, key => key.Types == Targets.Quorum);
+        if (isAutoDelete || used.Any(key => key.Types == Targets.Classic))
+        {
+            Array.ForEach(ofQuorum, key => arguments.Remove(key.Argument));
+            arguments[QueueDeclaration.TypeArgument] = "classic";
+        }
+        else if (ofQuorum.Length > 0)
+        {
+            arguments[QueueDeclaration.TypeArgument] = "quorum";
+        }
+    }
+
+    private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOf(Accounts accounts) =>
+    [
+        ("users", accounts.Users.Select(UserRoutes.Export)),
+        ("vhosts", definitions.VirtualHosts.Select(VirtualHostRoutes.Describe)),
+        ("permissions",
+            Describe(PermissionRoutes.ToExport(accounts, _hosts.Keys), each => each.VirtualHost, PermissionRoutes.Describe)),
+        ("topic_permissions",
+            Describe(accounts.TopicPermissions, each => each.VirtualHost, (each, _) => PermissionRoutes.Describe(each))),
+        ("global_parameters", []),
+    ];
+
+    private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOfHosts()
+    {
+        // An exclusive queue ends with its connection, so neither the queue nor its bindings are definitions.
+        HashSet<QueueName> exclusive = [.. definitions.Queues.Where(queue => queue.Owner != 0).Select(queue => queue.Name)];
+        ILookup<string, Policy> policies = definitions.Policies.ToLookup(policy =>
+            KeysOfRabbitMq(policy).Count == 0 ? OwnPolicies : policy.IsOperator ? "parameters" : "policies");
+        IEnumerable<VirtualHostInfo> limited = definitions.VirtualHosts.Where(host => host.Limits.Resources.Any());
+        return
+        [
+            ("parameters", Describe(limited, host => host.Id, LimitRoutes.ParameterOf).Concat(Policies("parameters"))),
+            ("policies", Policies("policies")),
+            (OwnPolicies, Policies(OwnPolicies)),
+            ("queues", Describe(definitions.Queues.Where(each => each.Owner == 0), each => each.Name.VirtualHost, DescribeQueue)),
+            ("exchanges", Describe(
+                definitions.Exchanges.Where(each => !each.Name.Bytes.Span.StartsWith("amq."u8)),
+                each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
+            ("bindings", Describe(
+                definitions.Bindings.Where(each => each.ToExchange || !exclusive.Contains(new(each.Target.Bytes, each.VirtualHost))),
+                each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
+        ];
+
+        IEnumerable<JsonObject> Policies(string list) => Describe(policies[list], policy => policy.VirtualHost, DescribePolicy);
+    }
+
+    private IEnumerable<JsonObject> Describe<T>(IEnumerable<T> items, Func<T, uint> hostOf, Func<T, string, JsonObject> describe)
+    {
+        foreach (T item in items.Where(item => _hosts.ContainsKey(hostOf(item))))
+        {
+            JsonObject described = describe(item, _hosts[hostOf(item)]);
+            if (!isWhole)
+            {
+                described.Remove("vhost");
+            }
+
+            yield return described;
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Net.Http.Headers;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary><c>/api/definitions</c>: everything that is declared, as one file (<c>docs/reference/definitions.md</c>).</summary>
+internal sealed class DefinitionRoutes(HttpService service)
+{
+    private const string DryRun = "dry-run";
+    private const string SkipUnsupported = "skip-unsupported";
+    private const string Report = "report";
+
+    /// <summary>
+    /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
+    /// </summary>
+    private readonly Turns _imports = new(1, 1);
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes.MapRead("/definitions", ExportAsync).Requires(Requirement.Admin);
+        routes.MapRead("/definitions/{vhost}", ExportAsync).Requires(Requirement.SeesVirtualHost);
+        routes.MapPost("/definitions", ImportAsync).Requires(Requirement.Admin);
+        routes.MapPost("/definitions/{vhost}", ImportAsync).Requires(Requirement.Admin);
+    }
+
+    private async Task ExportAsync(HttpContext context)
+    {
+        BrokerSession session = context.Session();
+        bool isWhole = !context.HasHost();
+        Definitions definitions = await session.ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
+        await new DefinitionExport(context, definitions, isWhole)
+            .WriteAsync(isWhole ? await session.GetAccountsAsync() : null, service.Version);
+    }
+
+    private async Task ImportAsync(HttpContext context)
+    {
+        // A misspelled dry-run must not import the file.
+        IQueryCollection query = context.Request.Query;
+        if (query.Keys.Except([DryRun, SkipUnsupported, Report]).FirstOrDefault() is { } unknown)
+        {
+            throw ImportPlan.Invalid($"the parameter {unknown} is unknown", $"use {DryRun}, {SkipUnsupported} or {Report}");
+        }
+
+        var options = new ImportOptions(IsSet(query, DryRun), IsSet(query, SkipUnsupported));
+        bool wantsReport = IsSet(query, Report) || options.DryRun;
+        ImportReport report;
+        try
+        {
+            report = await ImportInTurnAsync(context, await ReadAsync(context.Request), options);
+        }
+        catch (ProblemException unreadable) when (unreadable.Problem.Reason == Reason.BadJson)
+        {
+            await RefuseAsync(context, Reason.BadJson, ImportNotes.OfUnreadableFile(unreadable.Problem.Text, options));
+            return;
+        }
+
+        await (report.Accepted ? AcceptAsync(context, report, wantsReport) : RefuseAsync(context, Reason.BadValue, report));
+    }
+
+    private async Task<ImportReport> ImportInTurnAsync(HttpContext context, JsonElement document, ImportOptions options)
+    {
+        string user = context.Caller().Login.User;
+        await _imports.EnterAsync(user, context.RequestAborted);
+        try
+        {
+            string? host = context.HasHost() ? context.RouteText("vhost") : null;
+            return await DefinitionImport.RunAsync(context.Session(), document, options, host);
+        }
+        finally
+        {
+            _imports.Leave(user);
+        }
+    }
+
+    private static bool IsSet(IQueryCollection query, string name) => query.ContainsKey(name) && $"{query[name]}" switch
+    {
+        "true" or "" => true,
+        "false" => false,
+        _ => throw ImportPlan.Invalid($"the parameter {name} is wrong", "use true or false"),
+    };
+
+    private static async Task AcceptAsync(HttpContext context, ImportReport report, bool wantsReport)
+    {
+        if (wantsReport)
+        {
+            await SendAsync(context, JsonOf(report));
+            return;
+        }
+
+        foreach (string line in report.Skipped.Select(note => $"left out: {note.Line}").Concat(report.Warnings.Select(note => note.Line)))
+        {
+            ManagementResponse.Warn(context, line);
+        }
+
+        ManagementResponse.Done(context);
+    }
+
+    /// <summary>Sends the report, and all its problems as the <c>reason</c> that RabbitMQ's tools print.</summary>
+    private static Task RefuseAsync(HttpContext context, Reason reason, ImportReport report)
+    {
+        string advice = report.Problems.Any(note => note.Unsupported) ? $" (?{SkipUnsupported}=true leaves out what is not supported)" : "";
+        JsonObject response = JsonOf(report);
+        response.Insert(0, "error", "bad_request");
+        response.Insert(1, "reason", $"nothing was imported{advice}:\n{string.Join('\n', report.Problems.Select(note => note.Line))}");
+        ProblemWriter.SetReason(context.Response, new Problem(reason));
+        context.Response.StatusCode = StatusCodes.Status400BadRequest;
+        return SendAsync(context, response);
+    }
+
+    private static JsonObject JsonOf(ImportReport report) =>
+        JsonSerializer.SerializeToNode(report, ContractJson.Default.ImportReport)!.AsObject();
+
+    private static async Task SendAsync(HttpContext context, JsonObject response)
+    {
+        context.Response.ContentType = MediaType.Json;
+        await context.Response.Body.WriteAsync(ManagementResponse.Encode(response).ToArray(), context.RequestAborted);
+    }
+
+    private async Task<JsonElement> ReadAsync(HttpRequest request)
+    {
+        using RequestBody body =
+            await service.Bodies.ReadAsync(request, HttpLimits.MaxDefinitionBytes(service.Limits, service.Connections.Options));
+        Range part = DefinitionImport.WithoutByteOrderMark(body.Bytes, FileIn(body.Bytes, request.ContentType));
+        JsonElement document =
+            await service.Bodies.ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);
+        BoundedJson.RequireUnicode(body.Bytes[part], DefinitionImport.Example);
+        return document;
+    }
+
+    /// <summary>
+    /// Finds the file in a body: the part named <c>file</c> of a form (RFC 7578), or else the whole body. The reader of ASP.NET
+    /// would copy the file outside the memory budget for bodies.
+    /// </summary>
+    private static Range FileIn(ReadOnlySpan<byte> body, string? contentType)
+    {
+        if (!MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
+            || !type.MediaType.Equals("multipart/form-data", StringComparison.OrdinalIgnoreCase))
+        {
+            return Range.All;
+        }
+
+        foreach (Range part in body.Split(Encoding.UTF8.GetBytes($"\r\n--{HeaderUtilities.RemoveQuotes(type.Boundary)}")))
+        {
+            if (body[part].IndexOf("\r\n\r\n"u8) is >= 0 and var length && body[part][..length].IndexOf(" name=\"file\""u8) >= 0)
+            {
+                return (part.Start.Value + length + 4)..part.End;
+            }
+        }
+
+        throw ImportPlan.Invalid("the form has no field file", "send the definitions in it, or as the body");
+    }
+}

@@ -1,0 +1,276 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary>
+/// Validates a definitions file against the state of the cluster, and builds the steps that import it. Changes nothing, so a dry
+/// run and an import share all checks. This class reads the virtual hosts, and has what the readers of the other items share.
+/// </summary>
+internal sealed class ImportPlan(BrokerSession session, ImportState state, ManagementFields file, ImportOptions options)
+{
+    /// <summary>The top-level fields that say where a file comes from.</summary>
+    private static readonly string[] _origin =
+    [
+        "rabbit_version", "rabbitmq_version", "product_name", "product_version", DefinitionExport.FormatField, "explanation",
+        "original_cluster_name", "original_vhost_name",
+    ];
+
+    private static readonly string[] _metadata = ["description", "tags", "default_queue_type"];
+
+    private static readonly string[] _hostFields =
+        ["name", "metadata", "limits", "tracing", "protected_from_deletion", .. _metadata];
+
+    /// <summary>The top-level fields that were read. Each other field with content gets a warning.</summary>
+    private readonly HashSet<string> _read = [.. _origin];
+
+    private readonly Dictionary<string, PlannedHost> _hosts = state.Definitions.VirtualHosts.ToDictionary(
+        host => $"{host.Name}", host => new PlannedHost($"{host.Name}", host));
+
+    private readonly HashSet<ImportItem> _seen = [];
+    private readonly OrderedDictionary<object, ImportStep> _steps = [];
+
+    /// <summary>The virtual host that gets all items; null if each item names its virtual host.</summary>
+    private PlannedHost? _only;
+
+    public BrokerSession Session => session;
+
+    public ImportState State => state;
+
+    public ImportNotes Notes { get; } = new(options);
+
+    public ImportLimits Limits => field ??= new ImportLimits(state, Notes);
+
+    /// <summary>The steps in the order of their execution. The steps of one stage are independent of each other.</summary>
+    public IEnumerable<IGrouping<ImportStage, ImportStep>> Stages =>
+        _steps.Values.OrderBy(step => step.Stage).ThenByDescending(step => step.Priority).GroupBy(step => step.Stage);
+
+    /// <param name="virtualHost">The virtual host that gets all items; null for a file of a whole cluster.</param>
+    /// <exception cref="ProblemException">The virtual host does not exist.</exception>
+    public void Read(string? virtualHost)
+    {
+        _only = virtualHost is null ? null
+            : _hosts.GetValueOrDefault(virtualHost) ?? throw ManagementPaths.NotFound($"no vhost '{virtualHost}'");
+        Check(ImportItem.File, ReadHosts);
+        new PolicyReader(this).Read();
+        new TopologyReader(this).Read();
+        if (_only is null)
+        {
+            Check(ImportItem.File, () => new AccountReader(this, file.Text("rabbit_version")).Read());
+            ForEach("global_parameters", "global parameter", ["name", "value"], WarnOfGlobalParameter, isInHost: false);
+        }
+
+        foreach (PlannedHost host in _hosts.Values.Where(host => host is { HasLimitsField: true, HasLimitsParameter: false }))
+        {
+            Notes.Warn(new("vhost", host.Name), "the field limits has no effect, as in RabbitMQ; use a parameter vhost-limits");
+        }
+
+        foreach (string name in file.NamesWithContent().Except(_read))
+        {
+            Notes.Warn(
+                new("field", name),
+                _only is null ? "not imported, because it is unknown" : "not imported into a single vhost, as in RabbitMQ");
+        }
+    }
+
+    /// <summary>Reads each item of a list. An item that throws <see cref="ProblemException"/> becomes a problem.</summary>
+    /// <param name="known">The fields that the items may have. Other fields get a warning.</param>
+    /// <param name="nameOf">The name of an item in the report; null for the field <c>name</c>.</param>
+    public void ForEach(
+        string list, string kind, string[] known, Action<ImportItem, ManagementFields> read,
+        Func<ManagementFields, string>? nameOf = null, bool isInHost = true)
+    {
+        _read.Add(list);
+        IEnumerable<ManagementFields> items = [];
+        Check(ImportItem.File, () => items = file.HasContent(list) ? file.List(list) : []);
+        foreach ((int index, ManagementFields fields) in items.Index())
+        {
+            var item = new ImportItem(kind, $"#{index + 1}");
+            try
+            {
+                item = item with { Name = nameOf is null ? fields.Required("name") : nameOf(fields) };
+                item = item with { Host = isInHost ? _only?.Name ?? fields.Text("vhost") ?? "/" : null };
+                read(item, fields);
+                WarnOfFields(item, fields.NamesWithContent().Where(name => !known.Contains(name) && name != "vhost"));
+            }
+            catch (ProblemException invalid)
+            {
+                Notes.Refuse(item, invalid.Problem.Text);
+            }
+        }
+    }
+
+    /// <exception cref="ProblemException">The virtual host is neither in the file nor in the cluster.</exception>
+    public PlannedHost HostOf(ImportItem item) => _hosts.GetValueOrDefault(item.Host!) is { IsDeleted: false } host ? host
+        : throw Invalid("the vhost does not exist", "add it to the list vhosts, or create it first");
+
+    /// <summary>Plans an item that replaces an existing item of its name. Of two such items in a file, the last is used.</summary>
+    /// <returns>Whether this is the first item of its name in the file.</returns>
+    public bool Set(ImportStep step)
+    {
+        bool isFirst = _seen.Add(step.Item);
+        if (isFirst)
+        {
+            Notes.Count(step.Item);
+        }
+        else
+        {
+            Notes.Warn(step.Item, "it is in the file more than once; the last is used");
+        }
+
+        Keep(step.Item, step);
+        return isFirst;
+    }
+
+    /// <summary>Plans an item that does not exist yet.</summary>
+    public void Add(ImportStep step) => Keep(new object(), step);
+
+    /// <exception cref="ProblemException">The name is not allowed.</exception>
+    public static void RequireName(ImportItem item)
+    {
+        if (!QueueName.Of(item.Name).IsValid)
+        {
+            throw Invalid("the name is not allowed", $"use 1 to {QueueName.MaxBytes} bytes without control characters");
+        }
+    }
+
+    public static ProblemException Invalid(string what, string? advice = null) => new(Problem.Of(Reason.BadValue, what, advice));
+
+    /// <summary>Keeps a step, unless the file is refused already. So the limits of the cluster bound the steps.</summary>
+    private void Keep(object key, ImportStep step)
+    {
+        if (!Notes.HasProblems)
+        {
+            _steps[key] = step;
+        }
+    }
+
+    private void Check(ImportItem item, Action read)
+    {
+        try
+        {
+            read();
+        }
+        catch (ProblemException invalid)
+        {
+            Notes.Refuse(item, invalid.Problem.Text);
+        }
+    }
+
+    private void WarnOfFields(ImportItem item, IEnumerable<string> unknown)
+    {
+        if (unknown.ToArray() is [_, ..] names)
+        {
+            Notes.Warn(item, $"these fields have no effect: {string.Join(", ", names)}");
+        }
+    }
+
+    private void ReadHosts()
+    {
+        if (_only is null)
+        {
+            ForEach("vhosts", "vhost", _hostFields, ReadHost, isInHost: false);
+            if (file.Text(DefinitionExport.FormatField) == DefinitionExport.SingleHostFormat)
+            {
+                throw Invalid("it is the export of a single vhost", "name the target with --vhost, or in the path");
+            }
+        }
+        else if (file.HasContent("metadata"))
+        {
+            _read.UnionWith(["metadata", "limits", .. _metadata]);
+            ReadHost(new("vhost", _only.Name), file);
+        }
+    }
+
+    private void ReadHost(ImportItem item, ManagementFields fields)
+    {
+        RequireName(item);
+        bool isNew = _hosts.TryAdd(item.Name, new PlannedHost(item.Name, existing: null));
+        PlannedHost host = _hosts[item.Name];
+        if (host.IsDeleted)
+        {
+            throw Invalid("it is being deleted", "repeat the import when it is gone");
+        }
+
+        host.HasLimitsField = fields.HasContent("limits");
+        ManagementFields metadata = fields.Object("metadata");
+        host.DefaultsToStreams = (fields.Text("default_queue_type") ?? metadata.Text("default_queue_type")) == "stream";
+        VirtualHostChanges changes = host.DefaultsToStreams ? new()
+            : VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
+        if (host.DefaultsToStreams)
+        {
+            Notes.Unsupported(item with { Kind = "metadata of vhost" }, "streams are not supported; use classic or quorum");
+        }
+
+        WarnOfFields(item, metadata.NamesWithContent().Except(_hostFields));
+        host.DefaultQueueType = changes.DefaultQueueType ?? host.DefaultQueueType;
+        if (isNew)
+        {
+            Limits.AddVirtualHost(item);
+        }
+
+        Set(new ImportStep(ImportStage.VirtualHosts, item, async () =>
+        {
+            await session.SetVirtualHostAsync(host.Name, changes);
+            host.Id = (await session.GetVirtualHostAsync(host.Name)).Id;
+        }));
+    }
+
+    private void WarnOfGlobalParameter(ImportItem item, ManagementFields fields)
+    {
+        if (item.Name != "cluster_tags" || fields.HasContent("value"))
+        {
+            Notes.Warn(item, "not imported, because RaftMQ has no global parameters");
+        }
+    }
+}
+
+/// <summary>The order of an import. Whatever restricts comes before what it restricts.</summary>
+internal enum ImportStage
+{
+    VirtualHosts,
+    Limits,
+    Policies,
+    Queues,
+    Exchanges,
+    Bindings,
+    Users,
+    TopicPermissions,
+    Permissions,
+
+    /// <summary>The importing user comes last, so that its login can still repeat an import that has stopped halfway.</summary>
+    OwnUser,
+}
+
+/// <summary>One change of an import. Executing a step twice has the same effect as executing it once.</summary>
+/// <param name="Priority">Within a stage, the highest priority starts first.</param>
+internal sealed record ImportStep(ImportStage Stage, ImportItem Item, Func<Task> ExecuteAsync, long Priority = 0);
+
+/// <summary>A virtual host as it will be after the import.</summary>
+/// <param name="existing">Null if the import creates the virtual host.</param>
+internal sealed class PlannedHost(string name, VirtualHostInfo? existing)
+{
+    public string Name => name;
+
+    /// <summary>The id before the import; null for a new virtual host.</summary>
+    public uint? ExistingId => existing?.Id;
+
+    /// <summary>The id for the steps. A new virtual host gets it in the stage <see cref="ImportStage.VirtualHosts"/>.</summary>
+    public uint Id { get; set; } = existing?.Id ?? uint.MaxValue;
+
+    public bool IsDeleted => existing?.IsDeleted == true;
+
+    public QueueType DefaultQueueType { get; set; } = existing?.DefaultQueueType ?? QueueType.Classic;
+
+    public ResourceLimits Limits { get; set; } = existing?.Limits ?? ResourceLimits.None;
+
+    /// <summary>Whether the file makes each queue without a type a stream.</summary>
+    public bool DefaultsToStreams { get; set; }
+
+    /// <summary>Whether the file has limits in the virtual host itself. RabbitMQ exports them there, too.</summary>
+    public bool HasLimitsField { get; set; }
+
+    /// <summary>Whether the file has limits in the list <c>parameters</c>.</summary>
+    public bool HasLimitsParameter { get; set; }
+}

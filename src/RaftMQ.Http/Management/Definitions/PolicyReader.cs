@@ -1,0 +1,138 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Policies;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary>Plans the policies and the parameters of a definitions file. Limits and operator policies are parameters.</summary>
+internal sealed class PolicyReader(ImportPlan plan)
+{
+    /// <summary>The policy keys of RabbitMQ's plugins for federation and sharding.</summary>
+    private static readonly string[] _pluginKeys =
+        ["federation-upstream", "federation-upstream-set", "federation-upstream-pattern", "shards-per-node", "routing-key"];
+
+    private static readonly string[] _policyFields =
+    [
+        "name", "pattern", "apply-to", "definition", "priority", DefinitionExport.NativeField, DefinitionExport.OwnDefinition,
+        DefinitionExport.OperatorField,
+    ];
+
+    private static readonly string[] _parameterFields =
+        ["name", "component", "value", LimitRoutes.OwnValue, DefinitionExport.OwnDefinition];
+
+    private readonly ILookup<uint, Policy> _existing = plan.State.Definitions.Policies.ToLookup(policy => policy.VirtualHost);
+
+    /// <summary>For each virtual host, the steps of work that matching a name against all its policies may take.</summary>
+    private readonly Dictionary<PlannedHost, long> _work = [];
+
+    public void Read()
+    {
+        plan.ForEach("parameters", "parameter", _parameterFields, ReadParameter);
+        foreach (string list in (string[])["policies", DefinitionExport.OwnPolicies])
+        {
+            plan.ForEach(
+                list, "policy", _policyFields,
+                (item, fields) => ReadPolicy(item, fields, fields, fields.Flag(DefinitionExport.OperatorField)));
+        }
+    }
+
+    private void ReadParameter(ImportItem item, ManagementFields fields)
+    {
+        string component = fields.Required("component");
+        if (component == PolicyRoutes.OperatorComponent)
+        {
+            ReadPolicy(item, fields, fields.Object("value"), isOperator: true);
+        }
+        else if (LimitRoutes.IsParameter(fields))
+        {
+            PlannedHost host = plan.HostOf(item);
+            ResourceLimits changes = LimitRoutes.ReadParameter(fields);
+            (host.Limits, host.HasLimitsParameter) = (host.Limits.After(changes), true);
+            plan.Set(new ImportStep(
+                ImportStage.Limits, item with { Kind = "limit", Name = "" },
+                () => plan.Session.ChangeVirtualHostLimitsAsync(host.Id, changes)));
+        }
+        else
+        {
+            plan.Notes.Unsupported(item, $"the component {component} is not supported; keep it on a RabbitMQ, or remove it");
+        }
+    }
+
+    /// <param name="entry">The entry of the list, which may have RaftMQ's own fields.</param>
+    /// <param name="fields">The pattern, the priority and the definition.</param>
+    private void ReadPolicy(ImportItem item, ManagementFields entry, ManagementFields fields, bool isOperator)
+    {
+        item = item with { Kind = isOperator ? "operator policy" : "policy" };
+        PlannedHost host = plan.HostOf(item);
+        ImportPlan.RequireName(item);
+        Policy? policy = entry.NativeObject<SetPolicyRequest>(DefinitionExport.NativeField) is { } native
+            ? PolicyEndpoints.PolicyOf(host.Id, item.Name, native)
+            : SupportedKeys(item, entry, fields) is { } definition
+                ? PolicyRoutes.Read(host.Id, item.Name, fields, definition, isOperator)
+            : null;
+        if (policy is null)
+        {
+            return;
+        }
+
+        if (policy.Kind == PolicyKind.Native && policy.Pattern.Bytes.Length > byte.MaxValue)
+        {
+            throw ImportPlan.Invalid("the pattern is too long", $"use at most {byte.MaxValue} bytes");
+        }
+
+        foreach (string warning in policy.Kind == PolicyKind.Native ? [] : PolicyRoutes.WarningsOf(policy))
+        {
+            plan.Notes.Warn(item, warning);
+        }
+
+        // The highest priority starts first, so that a policy of lower priority never applies to a queue temporarily.
+        var step = new ImportStep(
+            ImportStage.Policies, item, () => plan.Session.SetPolicyAsync(policy with { VirtualHost = host.Id }), policy.Priority);
+        if (plan.Set(step))
+        {
+            CheckLimits(item, host, policy);
+        }
+    }
+
+    /// <summary>
+    /// Returns the definition without the keys of plugins; null if no other key remains. The other keys stay, because they may
+    /// protect messages, and because another policy would apply in the place of this policy.
+    /// </summary>
+    private FieldTable? SupportedKeys(ImportItem item, ManagementFields entry, ManagementFields fields)
+    {
+        FieldTable definition = entry.HasContent(DefinitionExport.OwnDefinition) ? entry.Table(DefinitionExport.OwnDefinition)
+            : fields.Table("definition");
+        List<Field> keys = [.. definition];
+        string[] unsupported = [.. keys.Select(NameOf).Intersect(_pluginKeys)];
+        if (unsupported.Length == 0)
+        {
+            return definition;
+        }
+
+        keys.RemoveAll(key => unsupported.Contains(NameOf(key)));
+        plan.Notes.Unsupported(
+            keys.Count == 0 ? item : item with { Kind = $"key of {item.Kind}" },
+            $"{string.Join(", ", unsupported)} is not supported, as there is no federation or sharding; remove it");
+        return keys.Count == 0 ? null : FieldTable.Join(keys);
+
+        static string NameOf(Field key) => $"{new Utf8Text(key.Name)}";
+    }
+
+    private void CheckLimits(ImportItem item, PlannedHost host, Policy policy)
+    {
+        Policy? former = _existing[host.Id].FirstOrDefault(each => each.Name == policy.Name && each.IsOperator == policy.IsOperator);
+        if (former is null)
+        {
+            plan.Limits.Add(item, host, DefinitionSize.Of(policy));
+        }
+
+        long before = _work.TryGetValue(host, out long known) ? known : _existing[host.Id].Sum(DefinitionSize.WorkToMatch);
+        _work[host] = before + DefinitionSize.WorkToMatch(policy) - (former is null ? 0 : DefinitionSize.WorkToMatch(former));
+        if (_work[host] > plan.State.Limits.MaxWorkPerRequest)
+        {
+            plan.Limits.Refuse(item, "the patterns need too much work; simplify them, or raise limits.maxWorkPerRequest");
+        }
+    }
+}

@@ -1,0 +1,336 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Queues;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Http.Management;
+
+/// <summary>
+/// Plans the queues, exchanges and bindings of a definitions file. As in RabbitMQ, a queue or an exchange that exists stays as it
+/// is. A difference to the file is a warning.
+/// </summary>
+internal sealed class TopologyReader
+{
+    private const string Queue = "queue";
+    private const string Exchange = "exchange";
+    private const string Reserved = "amq.";
+
+    /// <summary>The prefix of RabbitMQ's exchanges for traces, logs and events.</summary>
+    private const string OfRabbitMq = "amq.rabbitmq.";
+
+    private static readonly string[] _queueFields =
+        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.NativeField];
+
+    private static readonly string[] _exchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
+
+    private static readonly string[] _bindingFields =
+        ["source", "destination", "destination_type", "routing_key", "arguments", "properties_key"];
+
+    private static readonly string[] _exchangeArguments = [ExchangeArguments.Alternate, "x-delayed-type"];
+
+    private readonly ImportPlan _plan;
+
+    /// <summary>The queues of the cluster and the valid queues of the file.</summary>
+    private readonly Dictionary<ImportItem, QueueDeclaration> _queues = [];
+
+    /// <summary>The exchanges of the cluster and the valid exchanges of the file, without the predefined exchanges.</summary>
+    private readonly Dictionary<ImportItem, ExchangeSettings> _exchanges = [];
+
+    private readonly Dictionary<string, ExchangeSettings> _predefined = [];
+    private readonly HashSet<(string Host, Binding Binding, string Arguments)> _bindings = [];
+
+    /// <summary>The queues and exchanges that the file names, valid or not.</summary>
+    private readonly HashSet<ImportItem> _inFile = [];
+
+    /// <summary>The queues and exchanges that cannot get bindings: unsupported ones, and exclusive queues.</summary>
+    private readonly HashSet<ImportItem> _leftOut = [];
+
+    public TopologyReader(ImportPlan plan)
+    {
+        _plan = plan;
+        Definitions cluster = plan.State.Definitions;
+        var hosts = cluster.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
+        foreach (QueueInfo queue in cluster.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost)))
+        {
+            var item = new ImportItem(Queue, $"{queue.Name}", hosts[queue.Name.VirtualHost]);
+            _queues[item] = queue.Declaration;
+            _leftOut.UnionWith(queue.Owner == 0 ? [] : [item]);
+        }
+
+        foreach (ExchangeInfo exchange in cluster.Exchanges.Where(exchange => hosts.ContainsKey(exchange.VirtualHost)))
+        {
+            if (exchange.Name.Bytes.Span.StartsWith("amq."u8))
+            {
+                _predefined[$"{exchange.Name}"] = exchange.Settings;
+            }
+            else
+            {
+                _exchanges[new(Exchange, $"{exchange.Name}", hosts[exchange.VirtualHost])] = exchange.Settings;
+            }
+        }
+
+        _bindings.UnionWith(cluster.Bindings.Where(binding => hosts.ContainsKey(binding.VirtualHost))
+            .Select(binding => KeyOf(hosts[binding.VirtualHost], Binding.Of(binding))));
+    }
+
+    private ImportNotes Notes => _plan.Notes;
+
+    public void Read()
+    {
+        _plan.ForEach("queues", Queue, _queueFields, ReadQueue);
+        _plan.ForEach("exchanges", Exchange, _exchangeFields, ReadExchange);
+        _plan.ForEach(
+            "bindings", "binding", _bindingFields, ReadBinding,
+            fields => $"{fields.Required("source")}' to '{fields.Required("destination")}");
+    }
+
+    /// <summary>Compares arguments as JSON, because a file does not say how many bytes an AMQP client has used for a number.</summary>
+    private static (string, Binding, string) KeyOf(string host, Binding binding) => (
+        host, binding with { VirtualHost = 0, Arguments = default },
+        binding.Arguments.IsEmpty ? "" : FieldJson.ToNode(binding.Arguments).ToJsonString());
+
+    private static bool AreEqual(FieldTable one, FieldTable other) =>
+        JsonNode.DeepEquals(FieldJson.ToNode(one), FieldJson.ToNode(other));
+
+    private void ReadQueue(ImportItem item, ManagementFields fields)
+    {
+        bool isFirst = _inFile.Add(item);
+        PlannedHost host = _plan.HostOf(item);
+        ImportPlan.RequireName(item);
+        QueueDeclaration? declaration = fields.NativeObject<QueueSettingValues>(DefinitionExport.NativeField) is { } native
+            ? QueueDeclaration.Of(SettingValues.ToChanges(native))
+            : ReadDeclaration(item, host, fields);
+        if (declaration is null)
+        {
+            _leftOut.Add(item);
+            return;
+        }
+
+        if (isFirst)
+        {
+            Notes.Count(item);
+        }
+
+        if (_queues.TryAdd(item, declaration))
+        {
+            _plan.Limits.Add(item, host, DefinitionSize.Of(QueueName.Of(item.Name), declaration));
+            _plan.Add(new ImportStep(
+                ImportStage.Queues, item, () => _plan.Session.DeclareQueueAsync(QueueName.Of(item.Name, host.Id), declaration)));
+        }
+        else
+        {
+            WarnOfDifference(
+                item, isFirst, _leftOut.Contains(item) ? "it is exclusive" : DifferenceOf(_queues[item], declaration));
+        }
+    }
+
+    /// <summary>Reads a queue in RabbitMQ's form; null if the queue is left out.</summary>
+    private QueueDeclaration? ReadDeclaration(ImportItem item, PlannedHost host, ManagementFields fields)
+    {
+        (bool durable, bool autoDelete) = (fields.Boolean("durable") ?? true, fields.Boolean("auto_delete") ?? false);
+        FieldTable arguments = fields.Table("arguments");
+        string? type = (arguments.IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument))
+            ?? (host.DefaultsToStreams ? "stream" : null);
+        if (type == "stream" || type?.StartsWith("rabbit_", StringComparison.Ordinal) == true)
+        {
+            Notes.Unsupported(item, $"the type {type} is not supported; use classic or quorum");
+            return null;
+        }
+
+        QueueDeclaration declaration = QueueArguments.Read(
+            QueueName.Of(item.Name), arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault).Declaration;
+        if (fault is not null && declaration.Fault() is not null)
+        {
+            throw ImportPlan.Invalid(fault);
+        }
+
+        if (fault is not null)
+        {
+            // RabbitMQ accepts such a file, and creates everything but this queue.
+            Notes.Skip(item, "a quorum queue must be durable and not auto-delete, so RabbitMQ leaves it out, too");
+            return null;
+        }
+
+        if (QueueRoutes.IdleArguments(arguments) is [_, ..] idle)
+        {
+            Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
+        }
+
+        if (fields.Text("type") is { } shown && shown != QueueArguments.NameOf(declaration.Type))
+        {
+            Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");
+        }
+
+        return declaration;
+    }
+
+    private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>
+        wanted.Type == QueueType.Native ? current.Equals(wanted) ? null : "it has other settings"
+        : current.Difference(wanted) is var (name, received, present) ? $"{name} is {present}, not {received}"
+        : current.Type == QueueType.Native || AreEqual(current.CurrentArguments, wanted.Arguments) ? null
+        : "it has other arguments";
+
+    private void WarnOfDifference(ImportItem item, bool isFirst, string? difference)
+    {
+        if (difference is not null)
+        {
+            Notes.Warn(item, isFirst ? $"it exists and stays as it is, but {difference}; delete it first to change it"
+                : $"it is in the file more than once, and the first is used: {difference}");
+        }
+    }
+
+    private void ReadExchange(ImportItem item, ManagementFields fields)
+    {
+        bool isFirst = _inFile.Add(item);
+        PlannedHost host = _plan.HostOf(item);
+        if (item.Name.Length == 0 || item.Name.StartsWith(Reserved, StringComparison.Ordinal))
+        {
+            WarnOfReserved(item, fields);
+            return;
+        }
+
+        ImportPlan.RequireName(item);
+        if (ReadSettings(item, fields) is not { } settings)
+        {
+            _leftOut.Add(item);
+            return;
+        }
+
+        if (isFirst)
+        {
+            Notes.Count(item);
+        }
+
+        var name = Utf8Text.Of(item.Name);
+        if (_exchanges.TryAdd(item, settings))
+        {
+            _plan.Limits.Add(item, host, DefinitionSize.Of(name, settings));
+            _plan.Add(new ImportStep(
+                ImportStage.Exchanges, item, () => _plan.Session.DeclareExchangeAsync(host.Id, name, settings)));
+            return;
+        }
+
+        ExchangeSettings current = _exchanges[item];
+        WarnOfDifference(
+            item, isFirst,
+            ExchangeArguments.Difference(current, settings) is var (field, wanted, present) ? $"{field} is {present}, not {wanted}"
+                : AreEqual(ExchangeArguments.ArgumentsOf(current), settings.Arguments) ? null
+                : "it has other arguments");
+    }
+
+    /// <summary>RabbitMQ leaves out the default exchange and all exchanges named <c>amq.*</c>.</summary>
+    private void WarnOfReserved(ImportItem item, ManagementFields fields)
+    {
+        _inFile.Remove(item);
+        string? type = item.Name.Length == 0 ? "direct"
+            : _predefined.TryGetValue(item.Name, out ExchangeSettings settings) ? ExchangeArguments.TypeOf(settings) : null;
+        if (type is null || type != fields.Text("type") || fields.HasContent("arguments"))
+        {
+            Notes.Warn(item, "not imported, because the name is reserved, as in RabbitMQ");
+        }
+    }
+
+    /// <summary>Reads an exchange; null if its type belongs to a plugin of RabbitMQ.</summary>
+    private ExchangeSettings? ReadSettings(ImportItem item, ManagementFields fields)
+    {
+        (string type, FieldTable arguments) = (fields.Required("type"), fields.Table("arguments"));
+        ManagementFields written = arguments.IsEmpty ? default : fields.Object("arguments");
+        string? routing = type == "x-delayed-message" ? written.Text("x-delayed-type") : type;
+        if (routing?.StartsWith("x-", StringComparison.Ordinal) == true)
+        {
+            Notes.Unsupported(item, $"the type {routing} is not supported; use direct, fanout, topic or headers");
+            return null;
+        }
+
+        ExchangeSettings settings = ExchangeArguments.Read(type, arguments) with
+        {
+            Durable = fields.Boolean("durable") ?? true,
+            AutoDelete = fields.Boolean("auto_delete") ?? false,
+            IsInternal = fields.Boolean("internal") ?? false,
+        };
+        if (written.Names().Except(_exchangeArguments).ToArray() is [_, ..] idle)
+        {
+            Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
+        }
+
+        return settings;
+    }
+
+    private void ReadBinding(ImportItem item, ManagementFields fields)
+    {
+        PlannedHost host = _plan.HostOf(item);
+        var source = new ImportItem(Exchange, fields.Required("source"), item.Host);
+        var target = new ImportItem(fields.Text("destination_type") ?? Queue, fields.Required("destination"), item.Host);
+        Binding binding = BindingOf(source, target, fields);
+        if (source.Name.Length == 0)
+        {
+            if (binding.ToExchange || binding.RoutingKey != binding.Target)
+            {
+                Notes.Warn(item, "not imported, because the default exchange routes only by the name of a queue, as in RabbitMQ");
+            }
+
+            return;
+        }
+
+        if (!CanBind(item, source) || !CanBind(item, target))
+        {
+            return;
+        }
+
+        ExchangeType type = SettingsOf(source)!.Value.Type;
+        if (type == ExchangeType.Headers && BindingArguments.HasInvalidMatch(binding))
+        {
+            throw ImportPlan.Invalid(BindingArguments.InvalidMatch);
+        }
+
+        Notes.Count(item);
+        if (_bindings.Add(KeyOf(host.Name, binding)))
+        {
+            _plan.Limits.Add(item, host, DefinitionSize.Of(type, binding.RoutingKey, binding.Arguments));
+            _plan.Add(new ImportStep(
+                ImportStage.Bindings, item, () => _plan.Session.BindAsync(binding with { VirtualHost = host.Id })));
+        }
+    }
+
+    private static Binding BindingOf(ImportItem source, ImportItem target, ManagementFields fields)
+    {
+        var key = Utf8Text.Of(fields.Text("routing_key") ?? "");
+        return target.Kind is not (Queue or Exchange) ? throw ImportPlan.Invalid("invalid destination_type", "use queue or exchange")
+            : key.Bytes.Length > byte.MaxValue
+                ? throw ImportPlan.Invalid("the routing_key is too long", $"use at most {byte.MaxValue} bytes")
+            : BindingArguments.Normalize(new Binding(0, Utf8Text.Of(source.Name), Utf8Text.Of(target.Name), key)
+            {
+                ToExchange = target.Kind == Exchange,
+                Arguments = fields.Table("arguments"),
+            });
+    }
+
+    private ExchangeSettings? SettingsOf(ImportItem exchange) =>
+        _exchanges.TryGetValue(exchange, out ExchangeSettings settings) || _predefined.TryGetValue(exchange.Name, out settings)
+            ? settings
+            : null;
+
+    /// <summary>Whether the source or the target of a binding will exist. If not, the report says why.</summary>
+    /// <exception cref="ProblemException">The queue or exchange is neither in the file nor in the cluster.</exception>
+    private bool CanBind(ImportItem binding, ImportItem end)
+    {
+        if (_leftOut.Contains(end))
+        {
+            Notes.Skip(binding, $"its {end.Kind} '{end.Name}' is left out");
+            return false;
+        }
+
+        if (end.Kind == Exchange && end.Name.StartsWith(OfRabbitMq, StringComparison.Ordinal))
+        {
+            Notes.Unsupported(binding, $"the exchange {end.Name} is not supported; remove the binding");
+            return false;
+        }
+
+        // An invalid queue or exchange of the file is a problem already.
+        bool exists = end.Kind == Queue ? _queues.ContainsKey(end) : SettingsOf(end) is not null;
+        return exists || _inFile.Contains(end) ? exists
+            : throw ImportPlan.Invalid($"the {end.Kind} '{end.Name}' does not exist", $"add it to the list {end.Kind}s");
+    }
+}

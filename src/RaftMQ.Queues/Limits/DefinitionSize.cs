@@ -1,0 +1,46 @@
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// What a new queue, exchange, binding or policy counts towards the limits. With these sizes, a caller can check many
+/// declarations before it submits the first.
+/// </summary>
+/// <param name="Resource">The kind of the definition.</param>
+/// <param name="Amount">The amount of this resource.</param>
+/// <param name="MemoryBytes">The amount of <see cref="Resource.MemoryBytes"/>.</param>
+public readonly record struct DefinitionSize(Resource Resource, int Amount, int MemoryBytes)
+{
+    /// <summary>The maximum number of virtual hosts, including the default virtual host.</summary>
+    public const int MaxVirtualHosts = VirtualHostTable.MaxHosts + 1;
+
+    /// <summary>The memory of an empty virtual host, which counts only for the cluster.</summary>
+    public const int VirtualHostBytes = Footprint.VirtualHost;
+
+    /// <summary>The most bytes that the ids and the lengths take in <see cref="Binding.Identity"/>.</summary>
+    private const int BindingHeadBytes = 16;
+
+    /// <summary>The size of a queue.</summary>
+    public static DefinitionSize Of(QueueName name, QueueDeclaration declaration) =>
+        new(Resource.Queues, 1, QueueTable.MemoryBytesOf(name, declaration));
+
+    /// <summary>The size of an exchange.</summary>
+    public static DefinitionSize Of(Utf8Text name, ExchangeSettings settings) =>
+        new(Resource.Exchanges, 1, Exchange.MemoryBytesOf(name, settings));
+
+    /// <summary>The size of a binding. Its memory is an upper bound, because the ids are not known yet.</summary>
+    public static DefinitionSize Of(ExchangeType source, Utf8Text routingKey, FieldTable arguments) => new(
+        Resource.Bindings,
+        Binding.WeightOf(source, routingKey),
+        Binding.MemoryBytesOf(routingKey, arguments, BindingHeadBytes + routingKey.Bytes.Length + arguments.Encoded.Length));
+
+    /// <summary>The size of a policy.</summary>
+    public static DefinitionSize Of(Policy policy) => new(Resource.Policies, 1, policy.MemoryBytes);
+
+    /// <summary>What a policy counts towards <see cref="EngineLimits.MaxWorkPerRequest"/> in its virtual host.</summary>
+    public static long WorkToMatch(Policy policy) => policy.MaxWorkToMatch;
+
+    /// <summary>The memory that a virtual host must be allowed, so that definitions may fill the given bytes.</summary>
+    public static long WithReserve(long bytes) => bytes + EngineState.ReserveOf(bytes, Growth.Definition);
+}
