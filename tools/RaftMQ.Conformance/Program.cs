@@ -15,7 +15,7 @@ internal static class Program
     private static readonly Option<string?> Rabbit = new("--rabbitmq") { Description = "HOST:AMQP_PORT:MANAGEMENT_PORT" };
     private static readonly Option<int> Count = Number("--programs", 500, "how many programs, without the discarded ones");
     private static readonly Option<int?> Seed = new("--seed") { Description = "of the first program; default: a new one" };
-    private static readonly Option<int> Jobs = Number("--jobs", 24, "how many programs run at once");
+    private static readonly Option<int> Jobs = Number("--jobs", 48, "how many programs run at once");
     private static readonly Option<int> Examples = Number("--examples", 1, "programs to print for each kind of difference");
     private static readonly Option<int> Allowed = Number("--allowed", 0, "programs to print for each allowed difference");
     private static readonly Option<int> Repeats = Number("--repeats", 4, "how often RabbitMQ must do the same again");

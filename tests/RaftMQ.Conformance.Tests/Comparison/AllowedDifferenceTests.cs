@@ -19,6 +19,20 @@ public sealed class AllowedDifferenceTests
     }
 
     [Theory]
+    [InlineData("messages=1", "a message at its delivery limit")]
+    [InlineData("messages=2", null)]
+    [InlineData("messages=1 messages_ready=1", null)]
+    public void Only_the_total_of_a_listed_queue_may_include_a_parked_message(string ours, string? row) => RowOf(
+        $$"""
+        1 queue.declare queue=q arguments={{{Quorum}} x-delivery-limit=0}
+        1 basic.get queue=q
+          1 basic.get-ok body=m1
+        0 queue.list
+          0 queue.list queue=q
+        """,
+        $"0 queue.list queue=q {ours}").ShouldBe(row);
+
+    [Theory]
     [InlineData(Quorum, "body=m2", "a returned message of a quorum queue")]
     [InlineData(Quorum, "body=m1 priority=1", null)]
     [InlineData("", "body=m2", null)]

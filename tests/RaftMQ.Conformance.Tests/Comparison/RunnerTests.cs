@@ -26,6 +26,9 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
         1 basic.get queue=missing
           1 channel.close reply-code=404
           0 queue.state queue=q0 messages=1
+        0 queue.list
+          0 queue.state queue=q0 messages=1
+          0 queue.list queue=q0 type=classic durable arguments={x-queue-type=classic} messages=1 messages_ready=1
 
         """;
 
@@ -36,7 +39,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
     {
         Verdict verdict = await Runner.ReplayAsync(node.Cluster.NextNode(), Recording.Parse(Text), Patience);
 
-        (verdict.ComparedSteps, verdict.Difference?.Describe(withEvents: true)).ShouldBe((6, null));
+        (verdict.ComparedSteps, verdict.Difference?.Describe(withEvents: true)).ShouldBe((7, null));
     }
 
     [Theory]
@@ -44,6 +47,7 @@ public sealed class RunnerTests(RunnerTests.Node node) : IClassFixture<RunnerTes
     [InlineData("m1-1 consumer-tag=c routing-key=q0 headers={h=1}", "m1-1 consumer-tag=c routing-key=q0 headers={h=1:I}", 2)]
     [InlineData("body=m1 consumer-tag=c", "body=m1 consumer-tag=c redelivered", 2)]
     [InlineData("reply-code=404", "reply-code=406", 5)]
+    [InlineData("messages_ready=1", "messages_unacknowledged=1", 6)]
     public async Task A_replay_ends_at_the_step_that_differs(string recorded, string changed, int step)
     {
         var recording = Recording.Parse(Text.Replace(recorded, changed));

@@ -21,12 +21,31 @@ internal sealed record BrokerAddress(string Host, int AmqpPort, int ManagementPo
     /// <returns>The status code.</returns>
     public async Task<int> RequestAsync(HttpMethod method, string path, Table? body = null)
     {
-        using var request = new HttpRequestMessage(method, $"http://{Host}:{ManagementPort}/api/{path}");
+        using var request = new HttpRequestMessage(method, UrlOf(path));
         request.Content = body is null ? null
             : new StringContent(ToJson(body)!.ToJsonString(), Encoding.UTF8, "application/json");
         using HttpResponseMessage response = await Http.SendAsync(request);
         return (int)response.StatusCode;
     }
+
+    /// <summary>Gets a list from the management API. The keys of each table are sorted.</summary>
+    /// <param name="path">The part after <c>/api/</c>.</param>
+    public async Task<IEnumerable<Table>> ListAsync(string path) =>
+        JsonNode.Parse(await Http.GetStringAsync(UrlOf(path)))!.AsArray().Select(FromJson).Cast<Table>();
+
+    private Uri UrlOf(string path) => new($"http://{Host}:{ManagementPort}/api/{path}");
+
+    private static object? FromJson(JsonNode? node) => node switch
+    {
+        null => null,
+        JsonObject fields => new Table(fields.OrderBy(field => field.Key, StringComparer.Ordinal)
+            .Select(field => KeyValuePair.Create(field.Key, FromJson(field.Value)))),
+        JsonArray list => list.Select(FromJson).ToList(),
+        JsonValue value when value.TryGetValue(out string? text) => text,
+        JsonValue value when value.TryGetValue(out bool flag) => flag,
+        JsonValue value when value.TryGetValue(out long integer) => integer,
+        _ => node.GetValue<double>(),
+    };
 
     private static JsonNode? ToJson(object? value) => value switch
     {

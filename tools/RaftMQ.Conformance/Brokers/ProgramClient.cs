@@ -1,3 +1,4 @@
+using System.Collections;
 using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Brokers;
@@ -23,6 +24,13 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     /// </summary>
     private static readonly Method Barrier = Method.Parse("0 basic.cancel consumer-tag=barrier");
 
+    /// <summary>The compared fields of a queue in the management API. The others describe a node or depend on time.</summary>
+    private static readonly string[] ListedFields =
+    [
+        "type", "durable", "auto_delete", "exclusive", "arguments", "policy", "operator_policy", "effective_policy_definition",
+        "consumers", "messages", "messages_ready", "messages_unacknowledged",
+    ];
+
     private readonly string _virtualHost = $"conformance-{Guid.NewGuid():N}";
     private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(3));
     private readonly Dictionary<int, AmqpSocket> _connections = [];
@@ -35,6 +43,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     private readonly List<(string Alias, string Name)> _aliases = [];
     private readonly List<Method> _events = [];
     private int _step;
+    private bool _isListing;
 
     /// <exception cref="IOException">The broker does not create the virtual host.</exception>
     public async Task StartAsync()
@@ -50,9 +59,10 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     {
         _step++;
         _events.Clear();
+        _isListing = step.Name == Method.QueueList;
         if (step.Channel == 0)
         {
-            await ChangePolicyAsync(step);
+            await (_isListing ? Task.CompletedTask : ChangePolicyAsync(step));
             return;
         }
 
@@ -124,6 +134,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
                 .ThenBy(seen => seen.Fields.Integer("publish")).ThenBy(seen => seen.Name != "basic.return")
                 .Select(seen => seen.With((Table)Normalize(seen.Fields)!)),
             .. states,
+            .. _isListing ? await ListQueuesAsync() : [],
         ];
     }
 
@@ -168,6 +179,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         Probe probe = _queues.GetValueOrDefault(name) ?? new Probe(ProbeConnection, FirstProbe + _step);
         _queues[name] = isDeclared && declaration.Fields.Flag("exclusive") ? probe with { Connection = connection } : probe;
     }
+
+    /// <summary>Lists the queues with the management API. A field that is null, false, 0 or empty is left out.</summary>
+    private async Task<IEnumerable<Method>> ListQueuesAsync() => (await broker.ListAsync($"queues/{_virtualHost}"))
+        .Select(queue => new Method(0, Method.QueueList, new Table(ListedFields
+            .Select(name => KeyValuePair.Create(name, queue.GetValueOrDefault(name)))
+            .Where(field => field.Value is not (null or false or 0L or ICollection { Count: 0 }))
+            .Prepend(new("queue", Normalize(queue["name"]))))))
+        .OrderBy(queue => queue.Queue, StringComparer.Ordinal);
 
     private async Task ChangePolicyAsync(Method step)
     {

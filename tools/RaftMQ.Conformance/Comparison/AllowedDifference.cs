@@ -13,7 +13,10 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
 {
     public static IReadOnlyList<AllowedDifference> All { get; } =
     [
-        new("a message at its delivery limit", "stronger: it is not lost", PurgesParkedMessages) { EndsProgram = false },
+        new("a message at its delivery limit", "stronger: it is not lost", PurgesParkedMessages, ListsParkedMessages)
+        {
+            EndsProgram = false,
+        },
         new("a returned message of a quorum queue", "stronger: the order stays", KeepsItsPlace, GivesUpAnotherHead),
         new("a full queue with `reject-publish`", "stronger: the limit is exact", LimitsQuorumQueueExactly, DropsNoneForPolicy),
         new("`if-empty` and `if-unused` with a quorum queue", "stronger: no error", DeletesQuorumQueueConditionally),

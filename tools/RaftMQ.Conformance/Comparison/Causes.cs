@@ -11,9 +11,14 @@ internal static class Causes
 {
     public static bool PurgesParkedMessages(Difference difference, History history) =>
         difference is { Missing: [{ Name: "queue.purge-ok" } theirs], Extra: [{ Name: "queue.purge-ok" } ours] }
-        && ours.Messages > theirs.Messages
-        && history.IsQuorum(difference.Step.Queue) && history.Has(difference.Step.Queue, "delivery-limit")
-        && ours.Messages - theirs.Messages <= history.Deliveries.Count(each => each.Queue == difference.Step.Queue);
+        && MayHaveParked(history, difference.Step.Queue, ours.Messages - theirs.Messages);
+
+    /// <summary>Recognises that the management API of RaftMQ includes parked messages in the total of a queue.</summary>
+    public static bool ListsParkedMessages(Difference difference, History history) =>
+        difference.Missing.Count == difference.Extra.Count && difference.Missing.Zip(difference.Extra).All(pair =>
+            pair is ({ Name: Method.QueueList } theirs, { Name: Method.QueueList } ours)
+            && $"{theirs.Fields.Without("messages")}" == $"{ours.Fields.Without("messages")}"
+            && MayHaveParked(history, ours.Queue, ours.Messages - theirs.Messages));
 
     /// <summary>
     /// Recognises that RaftMQ keeps a requeued message at its original position in a quorum queue. The brokers deliver two
@@ -51,7 +56,7 @@ internal static class Causes
         });
 
     public static bool DropsNoneForPolicy(Difference difference, History history) =>
-        difference.Step.Channel == 0 && difference.OtherCounts.Any(other =>
+        difference.Step.ChangesPolicy && difference.OtherCounts.Any(other =>
             other.Surplus > 0 && !history.IsQuorum(other.Queue) && history.HasInPolicy(other.Queue, "overflow")
             && history.Rejects(other.Queue));
 
@@ -262,6 +267,10 @@ internal static class Causes
     private static bool Conserves(Difference difference, History history) => difference.IsOnlyInMessages
         && (difference.Surplus == 0
             || history.Queues.Any(queue => history.GivesUpMessages(queue) || history.Has(queue, "delivery-limit")));
+
+    private static bool MayHaveParked(History history, string queue, long count) =>
+        count > 0 && history.IsQuorum(queue) && history.Has(queue, "delivery-limit")
+        && count <= history.Deliveries.Count(each => each.Queue == queue);
 
     private static Method WithoutReturns(Method seen) =>
         seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));

@@ -42,7 +42,7 @@ internal sealed class History(Recording recording)
     public bool MayHoldDeadLetters => AnyQueueHas("dead-letter-strategy", "at-least-once")
         && (Queues.Any(HasLimit)
             || recording.Steps.SkipWhile(step => step.Name != "basic.publish")
-                .Any(step => step.Channel == 0 || MayChangeRoutes(step)));
+                .Any(step => step.ChangesPolicy || MayChangeRoutes(step)));
 
     /// <summary>
     /// Whether RaftMQ may forward a dead letter in a later log entry. This happens if routing needs the headers of the message,
@@ -167,7 +167,7 @@ internal sealed class History(Recording recording)
             || earlier.Fields.Flag("auto-delete") || earlier.Fields.Flag("exclusive")) || AnyQueueHas("expires"),
         _ when step.IsClose || step.Name == "basic.cancel" =>
             Declarations.Any(queue => queue.Fields.Flag("auto-delete") || queue.Fields.Flag("exclusive")),
-        _ => step.Channel == 0
+        _ => step.ChangesPolicy
             && _accepted.Exists(policy => policy.Fields.Nested("definition").ContainsKey("alternate-exchange")),
     };
 
@@ -194,7 +194,7 @@ internal sealed class History(Recording recording)
         && step.Arguments.Integer("x-priority") > subscription.Arguments.Integer("x-priority"));
 
     private IEnumerable<Table> DefinitionsFor(string queue) => _accepted
-        .Where(step => step.Channel == 0 && Regex.IsMatch(queue, step.Fields.Text("pattern")))
+        .Where(step => step.ChangesPolicy && Regex.IsMatch(queue, step.Fields.Text("pattern")))
         .Select(step => step.Fields.Nested("definition"));
 
     private static string NameOf(Method declaration) => declaration.Fields.Text("alias") + declaration.Queue;

@@ -30,6 +30,12 @@ internal static class Runner
     /// </summary>
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// How old RabbitMQ's statistics can be: a quorum queue reports every 5 s, and <c>scripts/conformance</c> has the reports
+    /// collected every second.
+    /// </summary>
+    private static readonly TimeSpan StatisticsDelay = TimeSpan.FromSeconds(7);
+
     /// <summary>Runs a program on the reference broker. A step is complete when two observations in a row are equal.</summary>
     /// <param name="patience">
     /// A factor for the pause between two observations. A value of 4 or more also imitates a slow network, which separates the
@@ -44,6 +50,7 @@ internal static class Runner
         foreach (Method step in program.Steps)
         {
             await client.ExecuteAsync(step);
+            await Task.Delay(step.Name == Method.QueueList ? StatisticsDelay : TimeSpan.Zero);
             int pauseMs = patience * Math.Max(TimerPauseMs(program, observations.Count), 8);
             IReadOnlyList<Method> seen = await client.ObserveAsync();
             for (int round = 0; ; round++)

@@ -22,8 +22,9 @@ internal enum Feature
 }
 
 /// <summary>
-/// Generates a test program from a seed. The program has declarations, random steps, and at the end one consumer for each queue
-/// to drain the queue. Any sequence of steps is a valid program, so the generator tracks the state of the broker only roughly.
+/// Generates a test program from a seed. The program has declarations, random steps, a look at the management API, and at the end
+/// one consumer for each queue to drain the queue. Any sequence of steps is a valid program, so the generator tracks the state of
+/// the broker only roughly.
 /// </summary>
 internal sealed partial class Generator
 {
@@ -96,6 +97,7 @@ internal sealed partial class Generator
             choices.First(each => (choice -= each.Weight) < 0).Add();
         }
 
+        Add(0, Method.QueueList);
         foreach (int channel in _channels)
         {
             Add(channel, "channel.close");

@@ -10,14 +10,19 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     /// <summary>The name of the event that reports the message count and the consumer count of a queue after a step.</summary>
     public const string QueueState = "queue.state";
 
+    /// <summary>The name of the step that lists the queues with the management API. Each queue is an event of this name.</summary>
+    public const string QueueList = "queue.list";
+
     private string? _text;
+
+    public bool ChangesPolicy => Channel == 0 && Name != QueueList;
 
     public bool IsDelivery => Name is "basic.deliver" or "basic.get-ok";
 
     public bool IsClose => Name is "channel.close" or "connection.close" or "socket.kill";
 
     /// <summary>Whether the step can requeue, settle or drop several messages.</summary>
-    public bool MayMoveSeveral => IsClose || Fields.Flag("multiple") || Channel == 0 || Name is "basic.recover" or "tx.commit";
+    public bool MayMoveSeveral => IsClose || Fields.Flag("multiple") || ChangesPolicy || Name is "basic.recover" or "tx.commit";
 
     /// <summary>Whether the step is a publish that can add several messages to queues.</summary>
     public bool MayPublishSeveral => Name == "basic.publish"
