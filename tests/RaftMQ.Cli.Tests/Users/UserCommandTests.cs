@@ -10,11 +10,12 @@ public sealed class UserCommandTests
     private const string Path = "/v1/users/shop";
     private const string Missing = """{"title":"No such user","code":"no-such-user"}""";
     private const string Unknown = """{"title":"The outcome is unknown","code":"outcome-unknown"}""";
-    private const string Bare = """{"user":"shop","role":"none","hasPassword":true,"permissions":[]}""";
+    private const string Bare = """{"user":"shop","role":"none","hasPassword":true,"permissions":[],"topicPermissions":[]}""";
 
     private const string Permitted = """
         {"user":"shop","role":"none","hasPassword":true,"permissions":[
-        {"vhost":"test","configure":"x","write":"x","read":""},{"vhost":"/","configure":"c","write":"w","read":"r"}]}
+        {"vhost":"test","configure":"x","write":"x","read":""},{"vhost":"/","configure":"c","write":"w","read":"r"}],
+        "topicPermissions":[{"vhost":"/","exchange":"amq.topic","write":"^a","read":""}]}
         """;
 
     private const string Token = """
@@ -99,7 +100,8 @@ public sealed class UserCommandTests
 
         (await api.RunAsync("user", "list")).ShouldBe(
             (0, "user\trole\tpassword\tvhost\tconfigure\twrite\tread\n"
-                + "shop\tnone\tyes\tnone\tnone\tnone\tnone\nshop\tnone\tyes\ttest\tx\tx\tnone\nshop\tnone\tyes\t/\tc\tw\tr\n",
+                + "shop\tnone\tyes\tnone\tnone\tnone\tnone\nshop\tnone\tyes\ttest\tx\tx\tnone\nshop\tnone\tyes\t/\tc\tw\tr\n"
+                + "shop\tnone\tnone\t/ (topics of amq.topic)\tnone\t^a\tnone\n",
                 ""));
     }
 

@@ -195,7 +195,9 @@ public sealed class LoginLimitTests
             PasswordIterations = PasswordHash.Iterations,
         });
         await node.As("admin").Put("/v1/users/without-password", "{}");
-        string[] users = ["admin", "unknown", "without-password"];
+        await node.As("admin").Put(
+            "/api/users/weak", """{"password_hash": "tqHA/XUuljI0nEZ0bi7KPY8pET2fZNDKJCNOuPuekCznpy0W"}""");
+        string[] users = ["admin", "unknown", "without-password", "weak"];
         Dictionary<string, List<double>> times = users.ToDictionary(user => user, _ => new List<double>());
         for (int i = 0; i < 21 * users.Length; i++)
         {

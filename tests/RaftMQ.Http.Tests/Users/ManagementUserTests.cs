@@ -126,7 +126,7 @@ public sealed class ManagementUserTests : IAsyncLifetime
             Path, """{"description": "for ü", "tags": "a, b", "default_queue_type": "quorum", "tracing": true}""");
 
         created.Header("RaftMQ-Warning")!.ShouldContain("tracing");
-        (await Admin.Get(Path + "?columns=description,tags,default_queue_type")).Body.ShouldBe(Metadata);
+        (await Admin.Get(Path)).Body.ShouldStartWith($"{{\"name\":\"shop\",{Metadata[1..^1]}");
         (await Admin.Get(Path)).Body.ShouldContain($"\"metadata\":{Metadata}");
         (await Admin.Put("/v1/vhosts/shop")).Status.ShouldBe(200);
         (await Admin.Get(Path)).Body.ShouldContain(Metadata);

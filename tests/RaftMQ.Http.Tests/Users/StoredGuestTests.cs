@@ -45,7 +45,7 @@ public sealed class StoredGuestTests
 
         (await node.As("guest", "guest").Put("/api/users/guest", UsualGuest)).Status.ShouldBe(204);
 
-        (await node.With(null).PutTopic("""{"topic": "jobs"}""")).Status.ShouldBe(200);
+        (await node.With(null).PutTopic("""{"topic": "jobs"}""")).Status.ShouldBe(201);
         (await node.With(null).Put("/v1/queues/jobs?vhost=before")).Status.ShouldBe(201);
     }
 

@@ -34,7 +34,7 @@ public sealed class TenantLimitTests
     [InlineData("/v1/vhosts/shop/limits", """{"maxChannels":1}""", "unknown-field")]
     [InlineData("/v1/vhosts/none/limits", """{"maxQueues":1}""", "no-such-vhost")]
     [InlineData("/v1/users/none/limits", """{"maxChannels":1}""", "no-such-user")]
-    [InlineData("/v1/users/guest/limits", """{"maxChannels":1}""", "bad-value")]
+    [InlineData("/v1/users/raftmq-node/limits", """{"maxChannels":1}""", "bad-value")]
     public async Task A_wrong_change_is_refused(string path, string body, string reason)
     {
         await using Service service = await StartAsync();

@@ -70,6 +70,7 @@ internal sealed class FakeNode : IQueueService
         Role = Role.Leader,
         Term = new Term(3),
         Leader = new NodeId(1),
+        CaughtUpAtMs = 0,
         Identity = new ServerIdentity(new ClusterId(UInt128.One), new ServerId(new NodeId(1), 0xabc)),
         Membership = new Membership(
         [
