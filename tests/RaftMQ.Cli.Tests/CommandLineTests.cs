@@ -32,7 +32,6 @@ public sealed class CommandLineTests
     [InlineData("bogus", "`raftmq` does not know \"bogus\"")]
     [InlineData("receive jobs --count 20", "does not know \"--count\"; see `raftmq receive --help`")]
     [InlineData("serv --config x", "the nearest known name is \"serve\"")]
-    [InlineData("serve", "--config")]
     [InlineData("serve --config", "--config")]
     [InlineData("serve --confg x", "`raftmq serve` does not know \"--confg\"; the nearest known name is \"--config\"")]
     [InlineData("publish jobs --priorty 5",

@@ -19,8 +19,7 @@ internal static partial class ServeCommand
     {
         var config = new Option<string>("--config")
         {
-            Description = "The configuration file of the node (JSON).",
-            Required = true,
+            Description = "The configuration file of the node (JSON). Without it, the node has defaults and RAFTMQ_ variables.",
             HelpName = "FILE",
         };
         var join = new Option<string>("--join")
@@ -39,13 +38,13 @@ internal static partial class ServeCommand
         var reference = new Option<bool>(ReferencePage.Option) { Hidden = true };
 
         var command = new CommandWithExample(
-            "serve", "Run one node of a cluster.",
-            "raftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
+            "serve", "Run one node, alone or in a cluster.",
+            "raftmq serve\nraftmq serve --config node1.json\nraftmq serve --config node4.json --join http://127.0.0.1:8081")
         {
             config, join, tlsFolder, logFormat, allowInsecure, supervised, reference,
         };
         command.SetAction((arguments, _) => RunAsync(
-            arguments.GetRequiredValue(config),
+            arguments.GetValue(config),
             arguments.GetValue(join),
             arguments.GetValue(tlsFolder),
             arguments.GetValue(logFormat),
@@ -56,7 +55,7 @@ internal static partial class ServeCommand
     }
 
     private static async Task<int> RunAsync(
-        string config, string? join, string? tlsFolder, LogFormat logFormat, bool allowInsecure, bool supervised,
+        string? config, string? join, string? tlsFolder, LogFormat logFormat, bool allowInsecure, bool supervised,
         Action<IApplicationBuilder>? usePages)
     {
         using ILoggerFactory logs = Logs.Create(logFormat);
@@ -80,7 +79,7 @@ internal static partial class ServeCommand
         ServeConfiguration configuration = loaded.Configuration;
         configuration = configuration with
         {
-            AllowInsecure = configuration.AllowInsecure || allowInsecure,
+            AllowInsecure = configuration.AllowInsecure == true || allowInsecure,
             Http = OpenFileLimit.LimitConnections(
                 configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount),
         };
@@ -130,8 +129,8 @@ internal static partial class ServeCommand
             OpenId = configuration.OpenId,
             MetricsEnabled = configuration.MetricsEnabled,
             Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.MetricsEnabled),
-            AllowsInsecure = configuration.AllowInsecure,
-            ListenWarning = listen.Warning,
+            AllowsInsecure = configuration.AllowInsecure == true,
+            ListenWarnings = [.. new[] { listen.Warning, listen.ClearTextWarning(configuration) }.OfType<string>()],
             Peers = new PeerNetworkOptions
             {
                 Address = self.Peer.ToString(),

@@ -30,10 +30,13 @@ internal static class ConfigurationRules
 
     private static void CheckMembers(ServeConfiguration configuration)
     {
-        Require(configuration.NodeId != 0, "", "the key \"nodeId\" is missing: the number of this node, as in members");
         Require(
-            configuration.Members.Count > 0, "", "the key \"members\" is missing: the list of all nodes, for example "
-            + """[{"node": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}]""");
+            configuration.Members.Count > 0, "", "the key \"members\" is missing: "
+            + (configuration.Join is null ? "the list of all nodes" : "the id and the addresses of this node") + ", for example "
+            + """[{"node": 1, "client": "127.0.0.1:8080", "peer": "127.0.0.1:7001"}], or RAFTMQ_MEMBERS=1=127.0.0.1""");
+        Require(
+            configuration.NodeId != 0, "",
+            "the key \"nodeId\" is missing: the number of this node, as in members; its variable is RAFTMQ_NODE_ID");
         Require(configuration.DataFolder.Length > 0, "", "the key \"dataFolder\" is missing: the folder for this node's log");
 
         var used = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Consensus;
@@ -5,9 +6,25 @@ using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>Reads the members: <c>[{"node": 1, "client": "host:port", "peer": "host:port"}, …]</c>.</summary>
+/// <summary>The setting <c>members</c>.</summary>
+internal sealed record MembersSetting() : Setting(Settings.Members)
+{
+    public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>
+        configuration with { Members = MembersReader.Read(value) };
+
+    public override ServeConfiguration Set(ServeConfiguration configuration, string text) =>
+        configuration with { Members = MembersReader.Parse(text) };
+}
+
+/// <summary>
+/// Reads the members. A file has <c>[{"node": 1, "client": "host:port", "peer": "host:port"}, …]</c>. A variable has
+/// <c>1=host,2=host:port/host:port</c>.
+/// </summary>
 internal static class MembersReader
 {
+    private const string Syntax =
+        "write ID=HOST for the ports 8080 and 7001, or ID=CLIENT/PEER, for example 1=node-a,2=10.0.0.2:8081/10.0.0.2:7002";
+
     /// <summary>The keys of a member, all required.</summary>
     public static readonly IReadOnlyList<string> Keys = ["node", "client", "peer"];
 
@@ -21,9 +38,7 @@ internal static class MembersReader
 
         if (list.GetArrayLength() is < 1 or > Membership.MaxVoters)
         {
-            throw new ConfigurationException(
-                Settings.Members,
-                $"{list.GetArrayLength()} members are listed; a cluster has 1 to {Membership.MaxVoters}, odd numbers advised");
+            throw new ConfigurationException(Settings.Members, WrongCount(list.GetArrayLength()));
         }
 
         var members = new List<MemberAddresses>();
@@ -33,6 +48,44 @@ internal static class MembersReader
         }
 
         return members;
+    }
+
+    /// <summary>Reads the form for a variable. Commas or white space separate the members.</summary>
+    /// <exception cref="FormatException">The text is invalid.</exception>
+    public static IReadOnlyList<MemberAddresses> Parse(string text)
+    {
+        string[] members = text.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+        return members.Length is < 1 or > Membership.MaxVoters
+            ? throw new FormatException($"{WrongCount(members.Length)}; {Syntax}")
+            : Array.ConvertAll(members, ParseMember);
+    }
+
+    private static string WrongCount(int count) =>
+        $"{count} members are listed; a cluster has 1 to {Membership.MaxVoters}, odd numbers advised";
+
+    private static MemberAddresses ParseMember(string text)
+    {
+        if (text.Split('=') is not [var number, var addresses]
+            || !uint.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) || id == 0)
+        {
+            throw new FormatException($"\"{text}\" does not begin with the id of a node, 1 or more, and =; {Syntax}");
+        }
+
+        (string client, string peer) = addresses.Split('/') switch
+        {
+            [var first, var second] => (first, second),
+            [var host] when host.Length > 0 && (!host.Contains(':') || host.EndsWith(']')) =>
+                ($"{host}:{ListenerKind.Client.ExamplePort}", $"{host}:{ServeDefaults.PeerPort}"),
+            _ => throw new FormatException($"\"{text}\" has neither a host alone nor two addresses; {Syntax}"),
+        };
+        try
+        {
+            return new MemberAddresses(id, Settings.ClientAddress(client), Settings.PeerAddress(peer));
+        }
+        catch (FormatException wrong)
+        {
+            throw new FormatException($"node {id}: {wrong.Message}", wrong);
+        }
     }
 
     private static MemberAddresses ReadMember(JsonElement element, string place)

@@ -18,6 +18,9 @@ internal sealed record ServeConfiguration
     /// <summary>The default of <see cref="MaxConnectionsPerAddress"/>.</summary>
     public const int DefaultConnectionsPerAddress = 1_024;
 
+    /// <summary>Whether the node has the defaults of the container image; see <see cref="ServeDefaults"/>.</summary>
+    public bool IsContainer { get; init; }
+
     /// <summary>The id of this node among <see cref="Members"/>; 0 if the key is missing.</summary>
     public long NodeId { get; init; }
 
@@ -35,6 +38,9 @@ internal sealed record ServeConfiguration
 
     /// <summary>The configured addresses to listen on for clients.</summary>
     public ImmutableDictionary<ListenerKind, HostPort> Listeners { get; init; } = [];
+
+    /// <summary>The ports that are set to <c>off</c>, so that the node does not open them by default.</summary>
+    public ImmutableHashSet<ListenerKind> ClosedListeners { get; init; } = [];
 
     /// <summary>The address to listen on for HTTP clients: <c>clientListen</c>, or else the member's client address.</summary>
     public HostPort ClientListen => Listeners.GetValueOrDefault(ListenerKind.Client) ?? Self.Client;
@@ -57,8 +63,10 @@ internal sealed record ServeConfiguration
     /// <summary>For each protocol, the addresses whose connections begin with a PROXY header.</summary>
     public ImmutableDictionary<Protocol, IPNetwork[]> Balancers { get; init; } = [];
 
-    /// <summary>Whether the node may listen without encryption on an address that other machines can reach.</summary>
-    public bool AllowInsecure { get; init; }
+    /// <summary>
+    /// Whether the node may listen without encryption on an address that other machines can reach; null for the default.
+    /// </summary>
+    public bool? AllowInsecure { get; init; }
 
     /// <summary>The addresses from which the guest may log in; null for the default.</summary>
     public GuestAccess? Guest { get; init; }
@@ -90,6 +98,10 @@ internal sealed record ServeConfiguration
     /// <summary>Returns a copy of this configuration in which a listener has the given address.</summary>
     public ServeConfiguration With(ListenerKind kind, HostPort address) =>
         this with { Listeners = Listeners.SetItem(kind, address) };
+
+    /// <summary>Returns a copy of this configuration in which a port is not opened.</summary>
+    public ServeConfiguration Without(ListenerKind kind) =>
+        this with { Listeners = Listeners.Remove(kind), ClosedListeners = ClosedListeners.Add(kind) };
 
     /// <summary>Completes <see cref="Node"/> with the members, and with the keys whose defaults depend on other values.</summary>
     public NodeOptions ToNodeOptions() => Node with

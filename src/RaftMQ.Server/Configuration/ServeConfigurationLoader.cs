@@ -17,10 +17,10 @@ internal static class ServeConfigurationLoader
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = 8 };
 
     private static readonly string[] TopKeys =
-        [.. Settings.All.Select(setting => setting.Key.Split('.')[0]).Append(Settings.Members).Distinct()];
+        [.. Settings.All.Select(setting => setting.Key.Split('.')[0]).Distinct()];
 
     /// <summary>Reads and checks a configuration.</summary>
-    /// <param name="path">The file.</param>
+    /// <param name="path">The file; null for none.</param>
     /// <param name="environment">The environment variables. Only those that start with <c>RAFTMQ_</c> count.</param>
     /// <param name="join">The value of <c>join</c> on the command line, which overrides the file and the environment.</param>
     /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, which also overrides both.</param>
@@ -28,28 +28,35 @@ internal static class ServeConfigurationLoader
     /// The configuration is invalid. The message is one line and names the file or the variable.
     /// </exception>
     public static LoadedConfiguration Load(
-        string path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null)
+        string? path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null)
     {
-        string name = Path.GetFileName(path);
         try
         {
-            ServeConfiguration configuration = FromFile(ReadFile(path));
-            configuration = configuration with
-            {
-                DataFolder = RelativeTo(path, configuration.DataFolder),
-                TlsFolder = configuration.TlsFolder is { } own ? RelativeTo(path, own) : null,
-                TlsPublicFolder = configuration.TlsPublicFolder is { } other ? RelativeTo(path, other) : null,
-            };
+            ServeConfiguration configuration = path is null ? new() : FromFile(path);
+            bool fileListsMembers = configuration.Members.Count > 0;
             configuration = EnvironmentOverrides.Apply(configuration, environment, out IReadOnlyList<string> warnings);
             configuration = join is null ? configuration : configuration with { Join = UrlOf(join) };
             configuration = configuration with { TlsFolder = tlsFolder ?? configuration.TlsFolder };
+            configuration = ServeDefaults.Complete(configuration, fileListsMembers, "/var/lib/rabbitmq/mnesia/raftmq");
             ConfigurationRules.Check(configuration);
             return new LoadedConfiguration(configuration, warnings);
         }
-        catch (ConfigurationException wrong) when (!wrong.Message.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
+        catch (ConfigurationException wrong)
+            when (path is not null && !wrong.Message.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
         {
-            throw new ConfigurationException(name, wrong.Message);
+            throw new ConfigurationException(Path.GetFileName(path), wrong.Message);
         }
+    }
+
+    private static ServeConfiguration FromFile(string path)
+    {
+        ServeConfiguration configuration = FromJson(ReadFile(path));
+        return configuration with
+        {
+            DataFolder = RelativeTo(path, configuration.DataFolder),
+            TlsFolder = configuration.TlsFolder is { } own ? RelativeTo(path, own) : null,
+            TlsPublicFolder = configuration.TlsPublicFolder is { } other ? RelativeTo(path, other) : null,
+        };
     }
 
     private static Uri UrlOf(string join)
@@ -89,7 +96,7 @@ internal static class ServeConfigurationLoader
         }
     }
 
-    private static ServeConfiguration FromFile(ReadOnlyMemory<byte> json)
+    private static ServeConfiguration FromJson(ReadOnlyMemory<byte> json)
     {
         // Some editors start a file with a byte order mark.
         ReadOnlyMemory<byte> text = json.Span.StartsWith("\uFEFF"u8) ? json[3..] : json;
@@ -120,9 +127,7 @@ internal static class ServeConfigurationLoader
         var configuration = new ServeConfiguration();
         foreach (JsonProperty property in root.EnumerateObject())
         {
-            configuration = property.Name == Settings.Members
-                ? configuration with { Members = MembersReader.Read(property.Value) }
-                : Set(configuration, property.Name, property.Value);
+            configuration = Set(configuration, property.Name, property.Value);
         }
 
         return configuration;

@@ -5,7 +5,7 @@ using RaftMQ.Http.Pipeline;
 
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>A key of the configuration with one value.</summary>
+/// <summary>A key of the configuration.</summary>
 /// <param name="Key">The path in the file, for example <c>limits.maxQueues</c>.</param>
 internal abstract record Setting(string Key)
 {
@@ -23,7 +23,8 @@ internal abstract record Setting(string Key)
     /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, string text);
 
-    private static string VariableOf(string key)
+    /// <summary>The environment variable for a key.</summary>
+    public static string VariableOf(string key)
     {
         var name = new StringBuilder(VariablePrefix);
         foreach (char character in key)

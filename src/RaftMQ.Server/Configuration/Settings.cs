@@ -8,8 +8,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
-/// All keys of the configuration that have a single value. The file, the environment variables and the test of
-/// <c>docs/reference/configuration.md</c> use this list. Only <c>members</c> is a list; <see cref="MembersReader"/> reads it.
+/// All keys of the configuration. The file, the environment variables and the test of <c>docs/reference/configuration.md</c> use
+/// this list.
 /// </summary>
 internal static class Settings
 {
@@ -21,7 +21,6 @@ internal static class Settings
     private const long Week = 7 * Day;
 
     private const int ExampleClientPort = 8080;
-    private const int ExamplePeerPort = 7001;
 
     /// <summary>The key of the list of members.</summary>
     public const string Members = "members";
@@ -29,14 +28,22 @@ internal static class Settings
     /// <summary>The key of the data folder.</summary>
     public const string DataFolder = "dataFolder";
 
+    /// <summary>The key of the address for the other nodes.</summary>
+    public const string PeerListen = "peerListen";
+
+    /// <summary>The value that turns a default off, for example the port for AMQP.</summary>
+    public const string Off = "off";
+
     /// <summary>All settings in the order of the documentation.</summary>
     public static IReadOnlyList<Setting> All { get; } =
     [
         new NumberSetting("nodeId", 1, uint.MaxValue, c => c.NodeId, (c, v) => c with { NodeId = v }),
+        new MembersSetting(),
+        new SwitchSetting("container", (c, v) => c with { IsContainer = v }),
         new TextSetting(DataFolder, (c, v) => c with { DataFolder = NotEmpty(v) }),
         new TextSetting("join", (c, v) => c with { Join = Url(v) }),
         Listener(ListenerKind.Client),
-        new TextSetting("peerListen", (c, v) => c with { PeerListen = HostPort.Parse(v, ExamplePeerPort) }),
+        new TextSetting(PeerListen, (c, v) => c with { PeerListen = HostPort.Parse(v, ServeDefaults.PeerPort) }),
         .. ListenerKind.Optional.Where(kind => !kind.IsPlain).Select(Listener),
         new SwitchSetting("allowInsecure", (c, v) => c with { AllowInsecure = v }),
         .. TlsSettings(),
@@ -65,7 +72,7 @@ internal static class Settings
     public static HostPort ClientAddress(string text) => HostPort.ParseReachable(text, ExampleClientPort);
 
     /// <summary>Reads the peer address of a member.</summary>
-    public static HostPort PeerAddress(string text) => HostPort.ParseReachable(text, ExamplePeerPort);
+    public static HostPort PeerAddress(string text) => HostPort.ParseReachable(text, ServeDefaults.PeerPort);
 
     /// <summary>Reads the address of a node of a running cluster.</summary>
     public static Uri Url(string text) =>
@@ -141,7 +148,8 @@ internal static class Settings
     ];
 
     private static TextSetting Listener(ListenerKind kind) =>
-        new(kind.Key, (c, v) => c.With(kind, HostPort.Parse(v, kind.ExamplePort)));
+        new(kind.Key, (c, v) =>
+            v == Off && kind != ListenerKind.Client ? c.Without(kind) : c.With(kind, HostPort.Parse(v, kind.ExamplePort)));
 
     private static TextSetting Balancers(Protocol protocol) => new(
         BalancersKey(protocol), (c, v) => c with { Balancers = c.Balancers.SetItem(protocol, IPAddresses.ParseNetworks(v)) });

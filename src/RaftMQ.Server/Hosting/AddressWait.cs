@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 
@@ -11,6 +12,13 @@ internal static partial class AddressWait
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(10);
+
+    /// <summary>
+    /// The error for an address that is not available. Only <c>raftmq serve</c> has settings, so the key is not in the message.
+    /// </summary>
+    /// <param name="key">The setting that chooses the address.</param>
+    public static CommandFailedException Unavailable(string why, string? key) =>
+        new(ExitCode.AddressUnavailable, why) { Data = { [nameof(Setting)] = key } };
 
     /// <summary>Starts and runs the node. If an address is not available, waits and retries.</summary>
     /// <param name="run">Starts and runs the node. Each attempt looks up names again.</param>
@@ -31,7 +39,8 @@ internal static partial class AddressWait
                 if (failure.Message != notice || Stopwatch.GetElapsedTime(noticed) >= NoticeInterval)
                 {
                     (notice, noticed) = (failure.Message, Stopwatch.GetTimestamp());
-                    LogWaiting(logger, failure.Message);
+                    string key = failure.Data[nameof(Setting)] as string ?? ListenerKind.Client.Key;
+                    LogWaiting(logger, failure.Message, Setting.VariableOf(key), key);
                 }
             }
 
@@ -41,6 +50,6 @@ internal static partial class AddressWait
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "WaitingForAddress",
-        Message = "not started yet, waiting: {Why} (\"clientListen\" and \"peerListen\" choose another address)")]
-    private static partial void LogWaiting(ILogger logger, string why);
+        Message = "not started yet, waiting: {Why} ({Variable}=HOST:PORT, or the key \"{Key}\", chooses another address)")]
+    private static partial void LogWaiting(ILogger logger, string why, string variable, string key);
 }

@@ -54,7 +54,7 @@ internal static class KestrelHost
         catch (Exception failure) when (failure is IOException or SocketException)
         {
             await app.DisposeAsync();
-            throw ListenAddress.CannotListen([.. listeners.Select(listener => listener.Address)], failure);
+            throw ListenAddress.CannotListen([.. listeners], failure);
         }
     }
 

@@ -35,17 +35,17 @@ internal static class ListenAddress
     /// <param name="advice">
     /// The advice in the error if the address is public but must not be. By default, the advice is to allow clear text.
     /// </param>
+    /// <param name="key">The setting that chooses the address; null if there is none.</param>
     /// <exception cref="CommandFailedException">
     /// The name is unknown, or the address is public although that is not allowed.
     /// </exception>
     public static async Task<IPEndPoint> ResolveAsync(
-        HostPort address, string place, bool mayBePublic, NameLookup? lookup = null, string? advice = null)
+        HostPort address, string place, bool mayBePublic, NameLookup? lookup = null, string? advice = null, string? key = null)
     {
         IPAddress[] found = await FindAsync(address.Host, lookup);
         if (found.Length == 0)
         {
-            throw new CommandFailedException(
-                ExitCode.AddressUnavailable, $"{place}: the name {address.Host} is not known on this machine");
+            throw AddressWait.Unavailable($"{place}: the name {address.Host} is not known on this machine", key);
         }
 
         IPAddress ip = mayBePublic && IsName(address.Host) && Array.TrueForAll(found, IPAddress.IsLoopback)
@@ -84,16 +84,7 @@ internal static class ListenAddress
         }
 
         var other = new IPEndPoint(IPAddress.IPv6Loopback, endPoint.Port);
-        try
-        {
-            using var trial = new Socket(AddressFamily.InterNetworkV6, SocketType.Stream, ProtocolType.Tcp);
-            trial.Bind(other);
-            return other;
-        }
-        catch (SocketException)
-        {
-            return null;
-        }
+        return CanBind(other) ? other : null;
     }
 
     /// <summary>Listens on an address, and on its <see cref="OtherLoopback"/>.</summary>
@@ -107,31 +98,49 @@ internal static class ListenAddress
     }
 
     /// <summary>The error when Kestrel cannot listen on one of several addresses.</summary>
-    public static CommandFailedException CannotListen(IPEndPoint[] addresses, Exception failure) => CannotListen(
-        Array.Find(addresses, each => failure.Message.Contains($"{each}:", StringComparison.Ordinal)) ?? addresses[0], failure);
+    public static CommandFailedException CannotListen(Listener[] listeners, Exception failure)
+    {
+        // Kestrel's error names the address only if the port is in use.
+        Listener failed = Array.Find(listeners, each => failure.Message.Contains($"{each.Address}:", StringComparison.Ordinal))
+            ?? Array.Find(listeners, each => !CanBind(new IPEndPoint(each.Address.Address, 0))) ?? listeners[0];
+        return CannotListen(failed.Address, failed.Kind.Key, failure);
+    }
 
     /// <summary>The error when the node cannot listen on an address.</summary>
-    public static CommandFailedException CannotListen(IPEndPoint endPoint, Exception failure)
+    /// <param name="key">The setting that chooses the address.</param>
+    public static CommandFailedException CannotListen(IPEndPoint endPoint, string key, Exception failure)
     {
         SocketError? error = (failure as SocketException ?? failure.InnerException as SocketException)?.SocketErrorCode;
         bool taken = failure.InnerException is AddressInUseException || error == SocketError.AddressAlreadyInUse;
         if (taken)
         {
-            return new CommandFailedException(
-                ExitCode.AddressUnavailable,
-                $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that one");
+            return AddressWait.Unavailable(
+                $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that one", key);
         }
 
         if (error == SocketError.AddressNotAvailable)
         {
-            return new CommandFailedException(
-                ExitCode.AddressUnavailable, $"no network interface of this machine has {endPoint.Address}");
+            return AddressWait.Unavailable($"no network interface of this machine has {endPoint.Address}", key);
         }
 
         string why = error == SocketError.AccessDenied
             ? "ports below 1024 need root permissions; choose another"
             : (failure.InnerException ?? failure).Message;
         return new CommandFailedException(ExitCode.Configuration, $"{endPoint} cannot be listened on: {why}");
+    }
+
+    private static bool CanBind(IPEndPoint endPoint)
+    {
+        try
+        {
+            using var trial = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            trial.Bind(endPoint);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
     }
 
     /// <returns>The addresses of a host; empty if the name is unknown.</returns>

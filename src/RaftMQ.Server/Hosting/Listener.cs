@@ -18,7 +18,7 @@ internal static partial class ListenLog
         if (listener.Kind == ListenerKind.Client)
         {
             LogListening(logger, ProgramVersion.Number, plan.Node.Node.Value, listener.Scheme, plan.ClientUrl);
-            if (plan.ListenWarning is { } warning)
+            foreach (string warning in plan.ListenWarnings)
             {
                 LogListenWarning(logger, warning);
             }

@@ -54,8 +54,8 @@ internal sealed record NodePlan
             ? Node.Members.First(member => member.Node == Node.Node).ClientAddress
             : Clients.ToString();
 
-    /// <summary>A warning about the addresses, or null.</summary>
-    public string? ListenWarning { get; init; }
+    /// <summary>The warnings about the addresses.</summary>
+    public IReadOnlyList<string> ListenWarnings { get; init; } = [];
 
     /// <summary>
     /// The options for the connections to the other nodes. If the options have no listen address, the other nodes connect to the
@@ -87,7 +87,7 @@ internal sealed record NodePlan
     public NodePlan ListeningAs(NodePlan newer) => this with
     {
         Listeners = newer.Listeners,
-        ListenWarning = newer.ListenWarning,
+        ListenWarnings = newer.ListenWarnings,
         Peers = Peers with { Listen = newer.Peers.Listen },
     };
 

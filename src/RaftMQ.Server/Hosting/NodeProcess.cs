@@ -196,7 +196,7 @@ internal static partial class NodeProcess
         }
         catch (SocketException failure)
         {
-            throw ListenAddress.CannotListen(plan.Peers.Listen, failure);
+            throw ListenAddress.CannotListen(plan.Peers.Listen, Settings.PeerListen, failure);
         }
     }
 

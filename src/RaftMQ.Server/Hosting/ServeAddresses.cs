@@ -21,12 +21,12 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
         HostPort clientListen = configuration.ClientListen;
         HostPort peerListen = configuration.PeerListen ?? configuration.Self.Peer;
         bool hasTls = configuration.TlsFolder is not null;
-        IPEndPoint clients = await ResolveAsync(clientListen, "the client address");
-        IPEndPoint peers = await ResolveAsync(peerListen, "the peer address");
+        IPEndPoint clients = await ResolveAsync(clientListen, "the client address", ListenerKind.Client.Key);
+        IPEndPoint peers = await ResolveAsync(peerListen, "the peer address", Settings.PeerListen);
         List<Listener> listeners = [new(ListenerKind.Client, clients, hasTls)];
         foreach (ListenerKind kind in ListenerKind.Optional.Where(configuration.Listeners.ContainsKey))
         {
-            IPEndPoint address = await ResolveAsync(configuration.Listeners[kind], kind.Key, kind.IsPlain);
+            IPEndPoint address = await ResolveAsync(configuration.Listeners[kind], kind.Key, kind.Key, kind.IsPlain);
             listeners.Add(new Listener(kind, address, hasTls && !kind.IsPlain));
         }
 
@@ -55,9 +55,22 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
             : null;
         return found with { Warning = warning };
 
-        Task<IPEndPoint> ResolveAsync(HostPort address, string place, bool isPlain = false) => ListenAddress.ResolveAsync(
-            address, place, mayBePublic: configuration.AllowInsecure || (hasTls && !isPlain), lookup,
-            advice: isPlain ? null : ListenAddress.ServeAdvice);
+        Task<IPEndPoint> ResolveAsync(HostPort address, string place, string key, bool isPlain = false) =>
+            ListenAddress.ResolveAsync(
+                address, place, mayBePublic: configuration.AllowInsecure == true || (hasTls && !isPlain), lookup,
+                advice: isPlain ? null : ListenAddress.ServeAdvice, key);
+    }
+
+    /// <summary>The warning of a container whose ports other machines can reach in clear text; null if there is none.</summary>
+    public string? ClearTextWarning(ServeConfiguration configuration)
+    {
+        bool hasOpenPeers = !IPAddress.IsLoopback(Peers.Address);
+        bool isOpen = hasOpenPeers || Listeners.Any(listener => !IPAddress.IsLoopback(listener.Address.Address));
+        return !configuration.IsContainer || configuration.TlsFolder is not null || !isOpen ? null
+            : "passwords and messages cross the network in clear text"
+                + (hasOpenPeers ? $", and port {Peers.Port} accepts other nodes without a login" : "")
+                + "; to secure this node, create certificates with `raftmq secure init`, mount them, and set RAFTMQ_TLS_FOLDER "
+                + "(docs/guides/secure-a-cluster.md)";
     }
 
     private static bool IsWidened(HostPort configured, IPEndPoint listen) =>

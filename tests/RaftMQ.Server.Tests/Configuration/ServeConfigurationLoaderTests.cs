@@ -100,7 +100,8 @@ public sealed class ServeConfigurationLoaderTests
     [InlineData("{", "config.json: line 1")]
     [InlineData("{\n  nodeId: 1}", "config.json: line 2, byte 3: this is not JSON")]
     [InlineData("[]", "config.json: a list instead of an object")]
-    [InlineData("{}", "config.json: the key \"nodeId\" is missing")]
+    [InlineData($$"""{"dataFolder": "d", {{Members}}}""", "config.json: the key \"nodeId\" is missing")]
+    [InlineData($$"""{"nodeId": 1, {{Members}}}""", "config.json: the key \"dataFolder\" is missing")]
     [InlineData("""{"nodeID": 1}""", "config.json: the key \"nodeID\" is not known; the nearest is \"nodeId\"")]
     [InlineData("""{"nodeId": 1, "nodeId": 2}""", "config.json: the key \"nodeId\" occurs twice")]
     [InlineData("""{"nodeId": "1"}""", "config.json: nodeId: a string instead of a number")]
@@ -245,7 +246,7 @@ public sealed class ServeConfigurationLoaderTests
         configuration.DataFolder.ShouldBe("/elsewhere");
         configuration.Node.Replica.Limits.MaxQueues.ShouldBe(12);
         configuration.Timeouts.ElectionMs.ShouldBe(900);
-        configuration.AllowInsecure.ShouldBeTrue();
+        configuration.AllowInsecure.ShouldBe(true);
         configuration.ClientListen.ShouldBe(new HostPort("0.0.0.0", 80));
     }
 

@@ -86,7 +86,7 @@ public sealed class DeployFileTests
         LoadedConfiguration loaded = file.Load(environment);
         loaded.Warnings.ShouldBeEmpty();
         ServeConfiguration node = loaded.Configuration;
-        node.AllowInsecure.ShouldBeFalse();
+        node.AllowInsecure.ShouldNotBe(true);
         node.ClientListen.Port.ShouldBe(node.Self.Client.Port);
         (node.PeerListen ?? node.Self.Peer).Port.ShouldBe(node.Self.Peer.Port);
         return node;
