@@ -9,12 +9,12 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 15s
   mem_limit: 1g
+  user: rabbitmq
   read_only: true
   cap_drop: ["ALL"]
   security_opt: ["no-new-privileges:true"]
-  # The image has no shell and no curl. This command succeeds if the node can read from the cluster.
   healthcheck:
-    test: ["CMD", "/app/raftmq", "queue", "list", "--url", "https://localhost:8080", "--certificate", "/tls"]
+    test: ["CMD", "rabbitmq-diagnostics", "check_running"]
     interval: 15s
     timeout: 10s
 
@@ -24,19 +24,19 @@ services:
     environment:
       RAFTMQ_NODE_ID: "1"
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:5671:5671"]
-    volumes: ["data-1:/home/app", "./secrets/raftmq-1:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    volumes: ["data-1:/var/lib/rabbitmq", "./secrets/raftmq-1:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
   raftmq-2:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "2"
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:5672:5671"]
-    volumes: ["data-2:/home/app", "./secrets/raftmq-2:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    volumes: ["data-2:/var/lib/rabbitmq", "./secrets/raftmq-2:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
   raftmq-3:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "3"
     ports: ["127.0.0.1:8082:8080", "127.0.0.1:5673:5671"]
-    volumes: ["data-3:/home/app", "./secrets/raftmq-3:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    volumes: ["data-3:/var/lib/rabbitmq", "./secrets/raftmq-3:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
 
 volumes:
   data-1:

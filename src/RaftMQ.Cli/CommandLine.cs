@@ -7,6 +7,7 @@ using RaftMQ.Cli.Backups;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Cli.Definitions;
 using RaftMQ.Cli.Dev;
+using RaftMQ.Cli.Image;
 using RaftMQ.Cli.Inspect;
 using RaftMQ.Cli.Messages;
 using RaftMQ.Cli.Queues;
@@ -14,6 +15,7 @@ using RaftMQ.Cli.Secure;
 using RaftMQ.Cli.Serve;
 using RaftMQ.Cli.Users;
 using RaftMQ.Cli.Watching;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server;
 using RaftMQ.Server.Configuration;
@@ -61,6 +63,13 @@ internal static class CommandLine
     {
         try
         {
+            // RabbitMQ's programs have their own syntax, and health checks start them often. So they skip the parser.
+            if (args is [RabbitTools.Word, _, ..])
+            {
+                await RabbitTools.RunAsync(args[1..], ClientVariables.Read, Console.Out);
+                return ExitCode.Ok.Value;
+            }
+
             ParseResult parsed = Build().Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
             bool isWrong = parsed.Errors.Count > 0 || Empty(parsed) is not null || UnknownOption(parsed) is not null;
             if (isWrong && parsed.Action is not (PrintHelp or PrintVersion))

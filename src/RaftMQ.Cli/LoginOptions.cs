@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Net.Http.Headers;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
@@ -12,6 +13,9 @@ namespace RaftMQ.Cli;
 internal sealed class LoginOptions
 {
     private const string PasswordFile = "--password-file";
+
+    /// <summary>The name and the password of the first user of a container, unless variables give others.</summary>
+    private const string Guest = "guest";
 
     private readonly Option<string> _user = new("--user")
     {
@@ -60,15 +64,28 @@ internal sealed class LoginOptions
     {
         string? folder = arguments.GetValue(_certificate) ?? ClientVariables.Read(ClientVariables.Certificate);
         string? authorities = arguments.GetValue(_authorities) ?? ClientVariables.Read(ClientVariables.Authorities);
+        AuthenticationHeaderValue? login = AuthorizationOf(arguments);
+        string? firstUser = login is null && folder is null ? FirstUserOfContainer(arguments) : null;
         return new ClientCredentials
         {
             Certificate = folder is null ? null : ClientFiles.ReadCertificate(folder),
             Authorities = authorities is not null ? ClientFiles.ReadAuthorities(authorities)
                 : folder is null ? null : ClientFiles.FindAuthorities(folder),
             AllowsInsecure = arguments.GetValue(_allowInsecure) || IsTrue(ClientVariables.AllowInsecure),
-            Authorization = AuthorizationOf(arguments),
+            Authorization = firstUser is null ? login
+                : ClientCredentials.Basic(firstUser, ClientVariables.Read("RABBITMQ_DEFAULT_PASS") ?? Guest),
+            AssumedUser = firstUser,
         };
     }
+
+    /// <summary>
+    /// Returns the user that the node of this container creates at its first start; null outside the image. With <c>--url</c> it
+    /// is null, too, because the password must not go to another node.
+    /// </summary>
+    private static string? FirstUserOfContainer(ParseResult arguments) =>
+        ClientVariables.Read("RAFTMQ_CONTAINER") == "true" && arguments.GetResult("--url") is OptionResult { Implicit: true }
+            ? ClientVariables.Read("RABBITMQ_DEFAULT_USER") ?? Guest
+            : null;
 
     private AuthenticationHeaderValue? AuthorizationOf(ParseResult arguments) =>
         (arguments.GetValue(_user), arguments.GetValue(_passwordFile)) switch

@@ -26,6 +26,12 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
     /// <summary>The node's role in Raft (Leader, Follower or Candidate) and its term, both from the same moment.</summary>
     public (string Role, ulong Term) RoleAndTerm => Status is var status ? ($"{status.Role}", status.Term.Value) : default;
 
+    /// <summary>The members and the leader, as this node knows them.</summary>
+    public ClusterReport Cluster => StatusReports.OfCluster(Status);
+
+    /// <summary>Whether this node has no space for publishes, and whether the leader refuses them for lack of space.</summary>
+    public (bool IsFull, bool IsClusterFull) Space => (!Status.AcceptsPublishes, Status.IsClusterFull);
+
     internal string Version => version;
 
     internal NodeStatus Status => queues.Status;

@@ -93,6 +93,8 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
 
     private string NotAuthenticated() => credentials switch
     {
+        { AssumedUser: { } user } =>
+            $"refuses \"{user}\", the default login in this container; give --user NAME, or set RAFTMQ_USER and RAFTMQ_PASSWORD",
         { Authorization.Scheme: "Basic" } =>
             "refuses the user or the password; check both, or ask an administrator for a new password",
         { Authorization: not null } =>

@@ -76,6 +76,9 @@ internal sealed record ServeConfiguration
 
     public OpenIdSettings OpenId { get; init; } = new();
 
+    /// <summary>The path of the Unix socket for health commands; null for none.</summary>
+    public string? StatusSocket { get; init; }
+
     /// <summary>
     /// The node options that come directly from keys of the configuration. <see cref="ToNodeOptions"/> adds the others.
     /// </summary>

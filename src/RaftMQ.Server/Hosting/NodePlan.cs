@@ -68,6 +68,9 @@ internal sealed record NodePlan
 
     public bool MetricsEnabled { get; init; } = true;
 
+    /// <summary>The path of the Unix socket for health commands; null for none.</summary>
+    public string? StatusSocket { get; init; }
+
     /// <summary>The settings for exporting metrics and spans with OTLP; null if nothing is exported.</summary>
     public OtlpSettings? Otlp { get; init; }
 

@@ -94,6 +94,8 @@ internal static partial class NodeProcess
             ListenLog.Write(logger, plan, optional);
         }
 
+        using StatusSocket? status = plan.StatusSocket is null ? null
+            : StatusSocket.Open(plan.StatusSocket, () => LocalStatus.Of(broker.Monitor, plan.Listeners), logger);
         IFileSystem files = OpenFolder(plan);
         OwnerOnly.WarnIfShared(plan.DataFolder, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli;
+using RaftMQ.Cli.Image;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 using YamlDotNet.Core;
@@ -46,7 +47,7 @@ public sealed class DeployFileTests
             $"./node.json:{ConfigurationPath}:ro",
         ]);
         Texts(service["ports"]).Select(port => port.Split(':')[^1]).ShouldBe(ClientPorts(node));
-        Parse(Texts(service["healthcheck"]!["test"])[2..]);
+        HealthChecks.Names.ShouldContain(ToolCall.Parse(Texts(service["healthcheck"]!["test"])[1..]).Command);
         $"{service["image"]}".ShouldBe($"raftmq:{ProgramVersion.Number}");
     }
 
