@@ -29,6 +29,8 @@ public sealed partial class MessageBroker
 
     internal OverviewStreams Streams => EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews));
 
+    internal NodeCensus Census => EnsureInitialized(ref field, () => new NodeCensus(Monitor, Peers));
+
     internal ClusterConnections AllConnections => EnsureInitialized(ref field, () => new ClusterConnections(Node, Peers));
 
     /// <summary>The metrics of this node; null unless <see cref="StartMetrics"/> was called.</summary>

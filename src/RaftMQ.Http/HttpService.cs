@@ -26,6 +26,8 @@ public sealed class HttpService : IHttpLoad
 
     int IHttpLoad.ConnectionCount => Connections.Count;
 
+    int IHttpLoad.MaxConnections => Connections.Options.MaxConnections;
+
     CancellationToken IHttpLoad.Draining => Connections.Draining;
 
     IReadOnlyList<LimitReport> IHttpLoad.Limits =>

@@ -70,6 +70,7 @@ public sealed class PeerQuestions
     private async Task<PeerResponse> ReplyAsync(PeerQuestion question) => question switch
     {
         { Facts: true } => new() { Facts = _monitor.Facts() },
+        { Process: true } => new() { Facts = _monitor.Facts(), Process = _monitor.MeasureProcess() },
         { Connections: { } search } => new() { Connections = await _connections.FindAsync(search) },
         { Count: { User: not null } key } => new() { Count = _clients.Counts.OnThisNode(key) },
         { Close: { } close } => new() { Closed = _connections.Close(close) },
@@ -98,6 +99,9 @@ internal sealed record PeerQuestion
     /// <summary>Asks for <see cref="NodeFacts"/>.</summary>
     public bool? Facts { get; init; }
 
+    /// <summary>Asks for <see cref="NodeFacts"/> and <see cref="ProcessFacts"/>.</summary>
+    public bool? Process { get; init; }
+
     public ConnectionSearch? Connections { get; init; }
 
     /// <summary>Asks how many connections or channels a user and a virtual host have.</summary>
@@ -112,6 +116,8 @@ internal sealed record PeerQuestion
 internal sealed record PeerResponse
 {
     public NodeFacts? Facts { get; init; }
+
+    public ProcessFacts? Process { get; init; }
 
     public ConnectionPage? Connections { get; init; }
 

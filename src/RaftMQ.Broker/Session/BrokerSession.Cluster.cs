@@ -1,4 +1,5 @@
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
@@ -14,6 +15,37 @@ namespace RaftMQ.Broker;
 // otherwise the reply names the leader.
 public sealed partial class BrokerSession
 {
+    /// <summary>Ports rarely change, so a list of ports may be this old.</summary>
+    private static readonly TimeSpan _maxAgeOfPorts = TimeSpan.FromSeconds(5);
+
+    /// <summary>Asks all members how they are now. Needs the role monitor, but no leader.</summary>
+    public async Task<IReadOnlyList<RosterNode>> ListNodesAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return (await _broker.Census.TakeAsync(TimeSpan.Zero, Aborted)).Nodes;
+    }
+
+    /// <summary>The open ports of this node, and then those of the other nodes if the client has the role monitor.</summary>
+    public async Task<IEnumerable<(uint Node, OpenPort Port)>> ListPortsAsync()
+    {
+        uint self = _broker.Monitor.Node;
+        IEnumerable<RosterNode> nodes =
+            Caller.Role >= UserRole.Monitor ? (await _broker.Census.TakeAsync(_maxAgeOfPorts, Aborted)).Nodes : [];
+        return _broker.Monitor.OpenPorts().Select(port => (self, port)).Concat(nodes.Where(node => node.Node != self)
+            .SelectMany(node => node.Process?.Ports ?? [], (node, port) => (node.Node, port)));
+    }
+
+    /// <summary>The nodes that refuse publishes because their disks are full.</summary>
+    public async Task<uint[]> ListFullDisksAsync() =>
+    [
+        .. (await _broker.Census.TakeAsync(TimeSpan.Zero, Aborted)).Nodes
+            .Where(node => node.Process?.IsDiskFull == true).Select(node => node.Node),
+    ];
+
+    /// <inheritdoc cref="NodeRoster.WhyQuorumCritical"/>
+    public async Task<string?> WhyQuorumCriticalAsync() =>
+        (await _broker.Census.TakeAsync(TimeSpan.Zero, Aborted)).WhyQuorumCritical();
+
     /// <summary>
     /// The maximum number of times that the node's status is polled for a change. Polls are a millisecond apart.
     /// </summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -16,6 +17,15 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>The status of the HTTP listener; null on a node without HTTP.</summary>
     public IHttpLoad? Http { get; set; }
+
+    /// <summary>The configured ports, for clients and for other nodes.</summary>
+    public IReadOnlyList<OpenPort> Ports { get; set; } = [];
+
+    /// <summary>How many files the process may have open; null if unknown.</summary>
+    public int? MaxOpenFiles { get; set; }
+
+    /// <summary>Whether this node refuses publishes because its disk is full.</summary>
+    public bool IsDiskFull => !Status.AcceptsPublishes;
 
     /// <summary>The id of this node.</summary>
     public uint Node => options.Node.Value;
@@ -44,9 +54,40 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
     /// <summary>Cancelled when the node begins to drain its clients.</summary>
     internal CancellationToken Draining => Http?.Draining ?? default;
 
+    private bool IsStopping => Draining.IsCancellationRequested || Status.Phase is NodePhase.Stopping or NodePhase.Stopped;
+
     /// <summary>Why clients should not be sent to this node; null if the node is ready.</summary>
     public Problem? WhyNotReady() =>
         NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested, Environment.TickCount64);
+
+    /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
+    public IEnumerable<OpenPort> OpenPorts() =>
+        Status.Serving?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
+
+    /// <summary>Takes time linear in the number of open files.</summary>
+    internal ProcessFacts MeasureProcess()
+    {
+        using var process = Process.GetCurrentProcess();
+        ThreadPool.GetMaxThreads(out int maxThreads, out _);
+        NodeGauges gauges = Status.Gauges;
+        int protocols = Ports.Any(port => port.Use == PortUse.Amqp) ? 2 : 1;
+        return new ProcessFacts
+        {
+            Pid = process.Id,
+            UptimeMs = (long)(DateTime.UtcNow - process.StartTime.ToUniversalTime()).TotalMilliseconds,
+            Processors = Environment.ProcessorCount,
+            IsStopping = IsStopping,
+            Memory = new(Environment.WorkingSet, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
+            StateBytes = gauges.MemoryBytes,
+            Files = new(process.HandleCount, MaxOpenFiles),
+            Sockets = new(AmqpConnections + (Http?.ConnectionCount ?? 0), (long?)Http?.MaxConnections * protocols),
+            Threads = new(ThreadPool.ThreadCount, maxThreads),
+            WaitingWork = ThreadPool.PendingWorkItemCount,
+            DiskFreeBytes = gauges.FreeBytes,
+            IsDiskFull = IsDiskFull,
+            Ports = [.. OpenPorts()],
+        };
+    }
 
     internal NodeFacts Facts()
     {
@@ -86,6 +127,9 @@ public interface IHttpLoad
 {
     /// <summary>The number of open HTTP connections.</summary>
     int ConnectionCount { get; }
+
+    /// <summary>The maximum number of connections of each protocol.</summary>
+    int MaxConnections { get; }
 
     /// <summary>Cancelled when the node begins to drain its clients.</summary>
     CancellationToken Draining { get; }

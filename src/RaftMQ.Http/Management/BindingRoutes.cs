@@ -71,7 +71,7 @@ internal sealed class BindingRoutes(HttpService service)
         bind = BindingArguments.Normalize(bind);
         await context.Session().BindAsync(bind);
         BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
-            && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span));
+            && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span)) ?? throw NoSuchBinding();
 
         // As in RabbitMQ, the binding's key is percent-encoded a second time for the Location header.
         context.Response.Headers.Location = $"{Uri.EscapeDataString(target)}/{Uri.EscapeDataString(QueueJson.KeyOf(added))}";
@@ -95,21 +95,24 @@ internal sealed class BindingRoutes(HttpService service)
     }
 
     /// <summary>
-    /// Finds the binding that the key in the path identifies. Some clients percent-encode this key once and others twice, so both
-    /// forms match.
+    /// Finds the binding that the key in the path identifies. The key is percent-encoded itself. Most clients encode it again for
+    /// the path, but some do not, so the decoded key matches, too.
     /// </summary>
-    private static Task<BindingInfo> FindByKeyAsync(HttpContext context)
+    private static async Task<BindingInfo> FindByKeyAsync(HttpContext context)
     {
         string key = context.RouteText("key");
-        return FindAsync(context, binding =>
-            QueueJson.KeyOf(binding) == key || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key));
+        return await FindAsync(context, binding => QueueJson.KeyOf(binding) == key)
+            ?? await FindAsync(context, binding => Uri.UnescapeDataString(QueueJson.KeyOf(binding)) == key
+                || (binding.Arguments.IsEmpty && binding.RoutingKey.ToString() == key))
+            ?? throw NoSuchBinding();
     }
 
-    private static async Task<BindingInfo> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
+    private static ProblemException NoSuchBinding() => ManagementPaths.NotFound("no such binding");
+
+    private static async Task<BindingInfo?> FindAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
         uint host = (await context.HostAsync()).Id;
         Func<BindingInfo, bool> isBetween = FilterOf(context);
-        return await context.Session().FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding))
-            ?? throw ManagementPaths.NotFound("no such binding");
+        return await context.Session().FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding));
     }
 }

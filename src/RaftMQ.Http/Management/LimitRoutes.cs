@@ -13,7 +13,8 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed class LimitRoutes(HttpService service)
 {
-    private const string Component = "vhost-limits";
+    /// <summary>The value of the field <c>component</c> that marks a parameter as the limits of a virtual host.</summary>
+    public const string Component = "vhost-limits";
 
     /// <summary>
     /// The field of an exported parameter for the limits that only RaftMQ has. RabbitMQ ignores this field, but would refuse an
@@ -38,7 +39,6 @@ internal sealed class LimitRoutes(HttpService service)
             .Requires(Requirement.Admin);
         routes.MapDelete("/user-limits/{user}/{limit}", context => ChangeUserAsync(context, removes: true))
             .Requires(Requirement.Admin);
-        routes.MapRead("/parameters", context => ListHostsAsync(context, ParameterOf)).Requires(Requirement.User);
     }
 
     /// <summary>Returns limits as a JSON object, for example <c>{"max-queues": 10}</c>.</summary>

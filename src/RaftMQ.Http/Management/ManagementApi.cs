@@ -17,6 +17,8 @@ internal static class ManagementApi
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);
         new NodeRoutes(service).Map(api);
+        new HealthRoutes(service).Map(api);
+        FeatureRoutes.Map(api);
         new VirtualHostRoutes(service).Map(api);
         new UserRoutes(service).Map(api);
         new LimitRoutes(service).Map(api);
@@ -29,6 +31,5 @@ internal static class ManagementApi
         new PolicyRoutes(service, isOperator: true).Map(api);
         new ConnectionRoutes(service).Map(api);
         new DefinitionRoutes(service).Map(api);
-        api.Map("/{**path}", ManagementFrame.RespondNotFoundAsync).Requires(Requirement.User);
     }
 }

@@ -24,10 +24,14 @@ internal readonly struct ManagementFields(JsonElement json)
             return default;
         }
 
-        var fields = new ManagementFields(
-            await service.Bodies.ParseAsync(context.Request, body, Example, service.Bodies.MaxJsonTokens));
+        JsonElement parsed = await service.Bodies.ParseAsync(context.Request, body, Example, service.Bodies.MaxJsonTokens);
         BoundedJson.RequireUnicode(body.Bytes, Example);
-        return fields;
+
+        // Erlang and PHP write an empty object as an empty list.
+        return parsed.ValueKind is JsonValueKind.Object or JsonValueKind.Null
+            || (parsed.ValueKind == JsonValueKind.Array && parsed.GetArrayLength() == 0)
+            ? new ManagementFields(parsed)
+            : throw new ProblemException(Problem.Of(Reason.WrongType, "the body is not a JSON object", "send at least {}"));
     }
 
     /// <summary>A string; null if the field is missing.</summary>
@@ -50,19 +54,24 @@ internal readonly struct ManagementFields(JsonElement json)
         new(Problem.Of(Reason.MissingField, $"the field \"{name}\" is missing"));
 
     /// <summary>Whether a field is true. A missing field is false.</summary>
-    public bool Flag(string name) => Find(name) is { } value
-        && (value.ValueKind == JsonValueKind.True || (value.ValueKind == JsonValueKind.String && value.ValueEquals("true"u8)));
+    /// <exception cref="ProblemException">The field has another type.</exception>
+    public bool Flag(string name) => OptionalFlag(name) ?? false;
 
     /// <summary>True or false; null if the field is missing.</summary>
-    public bool? OptionalFlag(string name) => Find(name) is null ? null : Flag(name);
+    /// <exception cref="ProblemException">The field has another type.</exception>
+    public bool? OptionalFlag(string name) => Find(name) switch
+    {
+        null or { ValueKind: JsonValueKind.Null } => null,
+        { ValueKind: JsonValueKind.True or JsonValueKind.False } value => value.GetBoolean(),
+        { ValueKind: JsonValueKind.String } when bool.TryParse(Text(name), out bool written) => written,
+        _ => throw Refused(name, "true or false"),
+    };
 
-    /// <summary>Like <see cref="OptionalFlag"/>, but refuses a value that is neither true nor false.</summary>
+    /// <summary>One of the allowed strings; the first of them if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another value.</exception>
-    public bool? Boolean(string name) => Find(name) is not { } value ? null
-        : Flag(name) ? true
-        : value.ValueKind == JsonValueKind.False || (value.ValueKind == JsonValueKind.String && value.ValueEquals("false"u8))
-            ? false
-        : throw Refused(name, "true or false");
+    public string Choice(string name, params string[] allowed) => Text(name) is not { } text ? allowed[0]
+        : allowed.Contains(text) ? text
+        : throw Refused(name, string.Join(" or ", allowed));
 
     /// <summary>An integer; null if the field is missing.</summary>
     /// <exception cref="ProblemException">The field has another type.</exception>

@@ -11,7 +11,12 @@ internal static class ManagementFrame
     {
         try
         {
+            NameDefaultExchange(context.Request);
             await next(context);
+            if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false })
+            {
+                Refuse(context, ErrorMiddleware.MethodNotAllowed(context));
+            }
         }
         catch (ProblemException refused) when (!context.Response.HasStarted)
         {
@@ -19,10 +24,18 @@ internal static class ManagementFrame
         }
     }
 
-    /// <summary>Responds to a request for an unknown path.</summary>
-    public static Task RespondNotFoundAsync(HttpContext context) =>
-        throw new ProblemException(Problem.Of(
-            Reason.NotFound, $"{context.Request.Method} {context.Request.Path} is not a request that we know"));
+    /// <summary>
+    /// Some clients write the empty name of the default exchange into a path, as in <c>/api/exchanges/%2F//publish</c>. The
+    /// router matches no empty segment.
+    /// </summary>
+    private static void NameDefaultExchange(HttpRequest request)
+    {
+        if (request.Path.Value!.Split('/') is ["", _, "exchanges", _, "", [_, ..], ..] segments)
+        {
+            segments[4] = QueueJson.DefaultExchange;
+            request.Path = new PathString(string.Join('/', segments));
+        }
+    }
 
     /// <summary>
     /// Writes an error response. Most client errors become 400 or 404, which RabbitMQ's clients expect. Login errors, and the
@@ -34,12 +47,19 @@ internal static class ManagementFrame
         (int known, string error) = status switch
         {
             StatusCodes.Status404NotFound => (status, "not_found"),
+            StatusCodes.Status405MethodNotAllowed => (status, "method_not_allowed"),
             StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden => (status, "not_authorised"),
             _ when problem.Reason == Reason.LimitReached => (StatusCodes.Status400BadRequest, "bad_request"),
             < StatusCodes.Status413PayloadTooLarge => (StatusCodes.Status400BadRequest, "bad_request"),
             _ => (status, problem.Reason.Token.Replace('-', '_')),
         };
         ProblemWriter.SetReason(context.Response, problem);
+        if (problem.Reason == Reason.NotAuthenticated)
+        {
+            // Some clients, such as those in Perl, send their password only to RabbitMQ's realm.
+            context.Response.Headers.WWWAuthenticate = "Basic realm=\"RabbitMQ Management\"";
+        }
+
         Refuse(context, known, error, problem.Text);
     }
 

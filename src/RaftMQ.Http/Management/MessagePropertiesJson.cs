@@ -36,7 +36,12 @@ internal static class MessagePropertiesJson
             : throw new ProblemException(
                 Problem.Of(Reason.BadValue, $"{name} is too long", $"{byte.MaxValue} bytes are allowed"));
 
-        byte? Small(string name) => fields.Number(name) is { } number ? (byte)Math.Clamp(number, 0, byte.MaxValue) : null;
+        byte? Small(string name) => fields.Number(name) switch
+        {
+            null => null,
+            >= 0 and <= byte.MaxValue and var number => (byte)number,
+            _ => throw new ProblemException(Problem.Of(Reason.BadValue, $"{name} is out of range", "use 0 to 255")),
+        };
     }
 
     /// <summary>Returns a JSON object with the properties that are set.</summary>

@@ -33,7 +33,7 @@ internal sealed class MessageRoutes(HttpService service)
         }
 
         byte[] payload = fields.Utf8("payload") ?? throw ManagementFields.Missing("payload");
-        byte[] body = fields.Text("payload_encoding") == "base64" ? Decode(payload) : payload;
+        byte[] body = fields.Choice("payload_encoding", "string", "base64") == "base64" ? Decode(payload) : payload;
         var content = new MessageContent(exchange.Bytes, Utf8Text.Of(fields.Text("routing_key") ?? "").Bytes, body)
         {
             Properties = properties.Encode(),
@@ -52,7 +52,10 @@ internal sealed class MessageRoutes(HttpService service)
     {
         QueueName name = await context.QueueAsync();
         ManagementFields fields = await ManagementFields.ReadAsync(service, context);
-        SettleOutcome outcome = (fields.Text("ackmode") ?? "ack_requeue_true") switch
+
+        // Clients of RabbitMQ 3.6 send the flag requeue instead of an ackmode.
+        string implied = fields.OptionalFlag("requeue") == false ? "ack_requeue_false" : "ack_requeue_true";
+        SettleOutcome outcome = (fields.Text("ackmode") ?? implied) switch
         {
             "ack_requeue_true" => SettleOutcome.Release,
             "ack_requeue_false" => SettleOutcome.Accept,
@@ -64,7 +67,7 @@ internal sealed class MessageRoutes(HttpService service)
         };
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
-        bool isBase64 = fields.Text("encoding") == "base64";
+        bool isBase64 = fields.Choice("encoding", "auto", "base64") == "base64";
         (IReadOnlyList<ReceivedMessage> messages, long left) =
             await context.Session().ReceiveAndSettleAsync(name, count, outcome);
         context.Response.ContentType = MediaType.Json;

@@ -6,130 +6,42 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>The cluster, its nodes, and health checks.</summary>
+/// <summary>The cluster and its nodes.</summary>
 internal sealed class NodeRoutes(HttpService service)
 {
     /// <summary>The version of RabbitMQ that this API imitates. Clients choose their features by the version.</summary>
     public const string RabbitMqVersion = "4.0.0";
 
-    private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic"];
-
-    /// <summary>The feature flags of RabbitMQ that are reported as enabled. Every queue of RaftMQ has these features.</summary>
-    private static readonly string[] _features = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
-
-    /// <summary>
-    /// The health checks of RabbitMQ for which RaftMQ only reports whether this node is ready. The faults that these checks look
-    /// for either make a node not ready, or cannot occur in RaftMQ.
-    /// </summary>
-    private static readonly string[] _checks =
-    [
-        "local-alarms", "virtual-hosts", "node-is-quorum-critical", "node-is-mirror-sync-critical",
-    ];
-
-    /// <summary>The paths of RabbitMQ features that RaftMQ lacks. Clients get an empty list.</summary>
-    private static readonly string[] _empty =
-    [
-        "global-parameters", "extensions", "federation-links", "shovels",
-    ];
+    private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic", "x-delayed-message"];
 
     public static string NameOf(uint node) => $"raftmq@{node}";
+
+    /// <summary>RabbitMQ's name for the protocol of a port.</summary>
+    public static string ProtocolOf(OpenPort port) => port.Use switch
+    {
+        PortUse.Amqp => port.UsesTls ? "amqp/ssl" : "amqp",
+        PortUse.Peers => "clustering",
+        _ => port.UsesTls ? "https" : "http",
+    };
 
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
+        routes.MapRead("/version", context => RespondAsync(context, RabbitMqVersion)).Requires(Requirement.User);
         routes.MapRead("/cluster-name", context => RespondAsync(context, new JsonObject { ["name"] = ClusterName() }))
             .Requires(Requirement.User);
-        routes.MapRead("/nodes", async context =>
-            await ManagementResponse.SendAsync(context, await NodesAsync(context), node => (string)node["name"]!, node => node))
-            .Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        routes.MapRead("/nodes/{node}", GetNodeAsync).Requires(Requirement.Monitor with { NeedsNoLeader = true });
-        routes.MapRead("/feature-flags", context => RespondAsync(context, new JsonArray(
-            [.. _features.Select(name => new JsonObject { ["name"] = name, ["state"] = "enabled", ["stability"] = "stable" })])))
-            .Requires(Requirement.User);
-        routes.MapRead("/aliveness-test/{vhost}", async context =>
-        {
-            await context.HostAsync();
-            await CheckHealthAsync(context);
-        }).Requires(Requirement.SeesVirtualHost);
-        routes.MapRead("/healthchecks/node", CheckHealthAsync).Requires(Requirement.User with { NeedsNoLeader = true });
-        routes.MapRead("/health/checks/alarms", CheckAlarmsAsync).Requires(Requirement.User with { NeedsNoLeader = true });
-        routes.MapRead("/health/checks/certificate-expiration/{count}/{unit}", CheckCertificatesAsync)
-            .Requires(Requirement.User with { NeedsNoLeader = true });
-        foreach (string check in _checks)
-        {
-            routes.MapRead("/health/checks/" + check, CheckHealthAsync).Requires(Requirement.User with { NeedsNoLeader = true });
-        }
-
-        foreach (string path in _empty)
-        {
-            routes.MapRead("/" + path, context => RespondAsync(context, new JsonArray())).Requires(Requirement.User);
-        }
+        routes.MapPut("/cluster-name", PutClusterNameAsync).Requires(Requirement.Admin);
+        RouteGroupBuilder nodes = routes.MapGroup("/nodes").Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        nodes.MapRead("", ListNodesAsync);
+        nodes.MapRead("/{node}", GetNodeAsync);
+        nodes.MapRead("/{node}/memory", async context => ManagementResponse.Write(
+            context, new JsonObject { ["memory"] = MemoryOf((await FindNodeAsync(context)).Process) }));
     }
 
-    private static Task RespondAsync(HttpContext context, JsonNode response, int status = StatusCodes.Status200OK)
+    private static Task RespondAsync(HttpContext context, JsonNode response)
     {
-        ManagementResponse.Write(context, response, status);
+        ManagementResponse.Write(context, response);
         return Task.CompletedTask;
-    }
-
-    private Task CheckHealthAsync(HttpContext context)
-    {
-        Problem? problem = service.Monitor.WhyNotReady();
-        return problem is null ? RespondAsync(context, new JsonObject { ["status"] = "ok" })
-            : RespondAsync(
-                context,
-                new JsonObject { ["status"] = "failed", ["reason"] = problem.Text },
-                StatusCodes.Status503ServiceUnavailable);
-    }
-
-    /// <summary>
-    /// The health check for alarms. Do not use this check as a readiness probe: it also fails while a single virtual host has
-    /// used up its share of a limit.
-    /// </summary>
-    private async Task CheckAlarmsAsync(HttpContext context)
-    {
-        IReadOnlyList<LimitAlarm> alarms = await context.Session().GetAlarmsAsync();
-        await (alarms.Count == 0 ? CheckHealthAsync(context) : RespondAsync(
-            context,
-            new JsonObject
-            {
-                ["status"] = "failed",
-                ["reason"] = "There are alarms in effect in the cluster: "
-                    + string.Join(". ", alarms.Select(alarm => alarm.Text)),
-                ["alarms"] = new JsonArray([.. alarms.Select(alarm => new JsonObject
-                {
-                    ["node"] = NameOf(alarm.Node ?? service.Monitor.Node),
-                    ["resource"] = alarm.Resource,
-                    ["vhost"] = alarm.VirtualHost,
-                    ["used"] = alarm.Used,
-                    ["limit"] = alarm.Limit,
-                })]),
-            },
-            StatusCodes.Status503ServiceUnavailable));
-    }
-
-    private Task CheckCertificatesAsync(HttpContext context)
-    {
-        int unitDays = context.RouteText("unit") switch
-        {
-            "days" => 1,
-            "weeks" => 7,
-            "months" => 30,
-            "years" => 365,
-            _ => 0,
-        };
-        if (unitDays == 0 || !ushort.TryParse(context.RouteText("count"), out ushort count))
-        {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
-        }
-
-        return service.Monitor.CertificateDaysLeft() < count * unitDays
-            ? RespondAsync(
-                context,
-                new JsonObject { ["status"] = "failed", ["reason"] = "a certificate expires within this time" },
-                StatusCodes.Status503ServiceUnavailable)
-            : RespondAsync(context, new JsonObject { ["status"] = "ok" });
     }
 
     private string ClusterName() => service.Monitor.ClusterId ?? "";
@@ -173,50 +85,131 @@ internal sealed class NodeRoutes(HttpService service)
                 ["exchanges"] = exchanges + 1,
                 ["queues"] = counts.Queues,
             },
-            ["listeners"] = new JsonArray(),
+            ["listeners"] = await ListenersAsync(context),
             ["contexts"] = new JsonArray(),
         });
     }
 
+    /// <summary>Accepts only the name that the cluster has, so that a tool can write back what it has read.</summary>
+    private async Task PutClusterNameAsync(HttpContext context)
+    {
+        if ((await ManagementFields.ReadAsync(service, context)).Required("name") != ClusterName())
+        {
+            throw new ProblemException(Problem.Of(
+                Reason.BadValue, "the name of a cluster is its id, which cannot change",
+                "give the cluster a name in your monitoring tool"));
+        }
+
+        ManagementResponse.Done(context);
+    }
+
+    private static async Task<JsonArray> ListenersAsync(HttpContext context) => new(
+    [
+        .. (await context.Session().ListPortsAsync()).Select(each => new JsonObject
+        {
+            ["node"] = NameOf(each.Node),
+            ["protocol"] = ProtocolOf(each.Port),
+            ["ip_address"] = each.Port.Address,
+            ["port"] = each.Port.Port,
+            ["tls"] = each.Port.UsesTls,
+        }),
+    ]);
+
+    private static async Task ListNodesAsync(HttpContext context)
+    {
+        Task<bool> lacksMemory = LacksMemoryAsync(context);
+        IReadOnlyList<RosterNode> nodes = await context.Session().ListNodesAsync();
+        bool hasAlarm = await lacksMemory;
+        await ManagementResponse.SendAsync(context, nodes, node => NameOf(node.Node), node => Describe(node, hasAlarm));
+    }
+
     private async Task GetNodeAsync(HttpContext context)
     {
-        string name = context.RouteText("node");
-        ManagementResponse.Write(context, (await NodesAsync(context)).FirstOrDefault(node => (string)node["name"]! == name)
-            ?? throw ManagementPaths.NotFound($"no node '{name}'; GET /api/nodes lists them"));
+        Task<bool> lacksMemory = LacksMemoryAsync(context);
+        RosterNode node = await FindNodeAsync(context);
+        JsonObject described = Describe(node, await lacksMemory);
+        if (context.Request.Query["memory"] == "true")
+        {
+            described["memory"] = MemoryOf(node.Process);
+        }
+
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
-    private async Task<JsonObject[]> NodesAsync(HttpContext context)
-    {
-        NodeReport own = await context.Session().GetNodeAsync();
-        return [.. (await context.Session().GetClusterAsync()).Members.Select(member => NodeJson(member, own))];
-    }
+    /// <summary>Whether a virtual host gets no more memory. All nodes hold the same state, so this is true of all.</summary>
+    private static async Task<bool> LacksMemoryAsync(HttpContext context) =>
+        (await context.Session().GetAlarmsAsync()).Any(alarm => alarm.Resource == ResourceRow.Of(Resource.MemoryBytes).Name);
 
     /// <summary>
-    /// Describes a member as a RabbitMQ node. Memory and disk are known only for this node, and only the leader knows which
-    /// members reply.
+    /// Finds the node in the path. Nagios and other tools can only ask for <c>rabbit@HOST</c>, where HOST is by default the first
+    /// label of the address that they connect to. So HOST may name this machine, the host of a member, or the id of a member.
     /// </summary>
-    private JsonObject NodeJson(ClusterMember member, NodeReport own)
+    private async Task<RosterNode> FindNodeAsync(HttpContext context)
+    {
+        const string Prefix = "rabbit@";
+        string name = context.RouteText("node");
+        IReadOnlyList<RosterNode> nodes = await context.Session().ListNodesAsync();
+        RosterNode[] found = !name.StartsWith(Prefix, StringComparison.Ordinal)
+            ? [.. nodes.Where(node => NameOf(node.Node) == name)]
+            : IsHost(context.Request.Host.Host) || IsHost(Environment.MachineName) || IsHost("localhost")
+            ? [.. nodes.Where(node => node.Node == service.Monitor.Node)]
+            : [.. nodes.Where(node => IsHost($"{node.Node}") || IsHost(node.Member?.Client) || IsHost(node.Member?.Peer))];
+        return found is [var only] ? only : throw ManagementPaths.NotFound($"no node '{name}'; GET /api/nodes lists them");
+
+        bool IsHost(string? address) => address?.Split(':')[0] is { } host
+            && ((string[])[host, host.Split('.')[0]]).Contains(name[Prefix.Length..], StringComparer.OrdinalIgnoreCase);
+    }
+
+    /// <summary>Describes a node. A node that has not replied has no figures, as in RabbitMQ.</summary>
+    private static JsonObject Describe(RosterNode node, bool lacksMemory)
     {
         var json = new JsonObject
         {
-            ["name"] = NameOf(member.Node),
+            ["name"] = NameOf(node.Node),
             ["type"] = "disc",
-            ["running"] = member.SilentMs is null,
+            ["running"] = node.IsRunning,
+
+            // In RabbitMQ, this field names nodes whose data has diverged. Raft prevents that.
             ["partitions"] = new JsonArray(),
         };
-        if (member.Node == own.Node)
+        if (node.Process is not { } process)
         {
-            json["os_pid"] = $"{Environment.ProcessId}";
-            json["uptime"] = (long)(DateTime.Now - System.Diagnostics.Process.GetCurrentProcess().StartTime).TotalMilliseconds;
-            json["processors"] = Environment.ProcessorCount;
-            json["mem_used"] = Environment.WorkingSet;
-            json["mem_limit"] = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
-            json["mem_alarm"] = false;
-            json["disk_free"] = own.DiskFreeBytes;
-            json["disk_free_alarm"] = !own.AcceptsPublishes;
-            json["sockets_used"] = service.Connections.Count + service.Monitor.AmqpConnections;
+            return json;
         }
 
+        json["being_drained"] = process.IsStopping;
+        json["os_pid"] = $"{process.Pid}";
+        json["uptime"] = process.UptimeMs;
+        json["processors"] = process.Processors;
+        json["run_queue"] = process.WaitingWork;
+        json["mem_alarm"] = lacksMemory;
+        json["disk_free"] = process.DiskFreeBytes;
+
+        // The node's reserve is not part of disk_free.
+        json["disk_free_limit"] = 0;
+        json["disk_free_alarm"] = process.IsDiskFull;
+        Add("mem_used", "mem_limit", process.Memory);
+        Add("fd_used", "fd_total", process.Files);
+        Add("sockets_used", "sockets_total", process.Sockets);
+        Add("proc_used", "proc_total", process.Threads);
         return json;
+
+        void Add(string usedField, string limitField, Usage usage)
+        {
+            json[usedField] = usage.Used;
+            if (usage.Limit is { } limit)
+            {
+                json[limitField] = limit;
+            }
+        }
     }
+
+    /// <summary>The parts of a node's memory. RabbitMQ uses the same text for a node that does not reply.</summary>
+    private static JsonNode MemoryOf(ProcessFacts? process) => process is null ? "not_available" : new JsonObject
+    {
+        ["queue_procs"] = process.StateBytes,
+        ["other_system"] = Math.Max(0, process.Memory.Used - process.StateBytes),
+        ["strategy"] = "rss",
+        ["total"] = new JsonObject { ["rss"] = process.Memory.Used },
+    };
 }

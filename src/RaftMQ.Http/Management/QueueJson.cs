@@ -77,7 +77,9 @@ internal static class QueueJson
     /// </summary>
     public static string KeyOf(BindingInfo binding)
     {
-        string key = Uri.EscapeDataString(binding.RoutingKey.ToString());
+        // RabbitMQ encodes the routing key like a field of a form. The tilde is encoded, because it separates the two parts.
+        string key = Uri.EscapeDataString(binding.RoutingKey.ToString())
+            .Replace("~", "%7E", StringComparison.Ordinal).Replace("%20", "+", StringComparison.Ordinal);
         return binding.Arguments.IsEmpty ? (key.Length == 0 ? "~" : key) : $"{key}~{binding.Id}";
     }
 }

@@ -17,6 +17,7 @@ internal sealed class QueueRoutes(HttpService service)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/queues", ListAsync).Requires(Requirement.User);
+        routes.MapRead("/queues/detailed", ListAsync).Requires(Requirement.User);
         routes.MapRead("/queues/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
         routes.MapRead("/queues/{vhost}/{queue}", GetAsync).Requires(Requirement.SeesVirtualHost);
         routes.MapPut("/queues/{vhost}/{queue}", PutAsync).Requires(Requirement.UsesVirtualHost);

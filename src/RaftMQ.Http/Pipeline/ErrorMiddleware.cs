@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Management;
 
 namespace RaftMQ.Http.Pipeline;
 
@@ -22,7 +23,7 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
         {
             RoutePaths.UseEncodedPath(context);
             await next(context);
-            if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false })
+            if (context.Response is { StatusCode: StatusCodes.Status405MethodNotAllowed, HasStarted: false, ContentType: null })
             {
                 ProblemWriter.Write(context, MethodNotAllowed(context));
             }
@@ -75,12 +76,16 @@ internal sealed partial class ErrorMiddleware(HttpService service, ILogger logge
     /// <summary>Returns the error for a request whose path does not exist.</summary>
     public static Problem NotFound(HttpContext context) => context.Request.Path.StartsWithSegments("/v1")
         ? new Problem(Reason.NotFound, TargetOf(context)) { Advice = "GET /v1/openapi.json describes all paths" }
+        : ManagementApi.Handles(context) ? Problem.Of(
+            Reason.NotFound, $"{TargetOf(context)} is not a path of the management API",
+            "docs/reference/management-api.md lists the paths")
         : new Problem(Reason.NotFound, $"{TargetOf(context)} is none of {Known}")
         {
             Advice = "the web console is at /console, and GET /v1/openapi.json describes all paths",
         };
 
-    private static Problem MethodNotAllowed(HttpContext context) => Problem.Of(
+    /// <summary>Returns the error for a request whose path exists only for other methods.</summary>
+    public static Problem MethodNotAllowed(HttpContext context) => Problem.Of(
         Reason.MethodNotAllowed, $"{TargetOf(context)} does not know {Shown(context.Request.Method)}",
         $"it knows {context.Response.Headers.Allow}");
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -60,6 +61,10 @@ internal static class FieldJson
                 break;
             case long number:
                 writer.WriteNumberValue(number);
+                break;
+            case double number when double.IsInteger(number) && Math.Abs(number) <= long.MaxValue:
+                // Write 2.0, not 2. Otherwise the value would become an integer when a client sends it back.
+                writer.WriteRawValue(number.ToString("F1", CultureInfo.InvariantCulture));
                 break;
             case double number when double.IsFinite(number):
                 writer.WriteNumberValue(number);

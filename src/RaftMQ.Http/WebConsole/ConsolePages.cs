@@ -1,3 +1,5 @@
+using RaftMQ.Broker.Status;
+
 namespace RaftMQ.Http.WebConsole;
 
 /// <summary>
@@ -15,7 +17,14 @@ public static class ConsolePages
     internal static Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         HttpRequest request = context.Request;
-        if (!request.Path.StartsWithSegments(Path) || !(HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method)))
+        bool isRead = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+        if (isRead && request.Path.Value == "/" && IsOnManagementPort(context))
+        {
+            context.Response.Redirect(Path);
+            return Task.CompletedTask;
+        }
+
+        if (!isRead || !request.Path.StartsWithSegments(Path))
         {
             return next(context);
         }
@@ -25,6 +34,10 @@ public static class ConsolePages
             : _site.Value.Find(path) is { } file ? SendAsync(context, file, "public, max-age=31536000, immutable")
             : next(context);
     }
+
+    /// <summary>Whether a request came to the port where users of RabbitMQ expect its web pages.</summary>
+    private static bool IsOnManagementPort(HttpContext context) => ApiRequest.Of(context).Service.Monitor.Ports
+        .Any(port => port.Use == PortUse.Management && port.Port == context.Connection.LocalPort);
 
     private static async Task SendAsync(HttpContext context, SiteFile file, string caching)
     {

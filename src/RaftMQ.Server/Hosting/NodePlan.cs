@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Status;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Server.Configuration;
@@ -93,6 +94,19 @@ internal sealed record NodePlan
         ListenWarnings = newer.ListenWarnings,
         Peers = Peers with { Listen = newer.Peers.Listen },
     };
+
+    /// <summary>All ports, for the node's status.</summary>
+    public OpenPort[] Ports()
+    {
+        IEnumerable<OpenPort> ofClients = Listeners.Select(listener => PortOf(
+            listener.Kind.Protocol == Protocol.Amqp ? PortUse.Amqp
+                : listener.Kind == ListenerKind.Management ? PortUse.Management
+                : PortUse.Http,
+            listener.Address, listener.UsesTls));
+        return [.. ofClients.OrderBy(port => port.Use), PortOf(PortUse.Peers, Peers.Listen ?? Clients, Certificates is not null)];
+
+        static OpenPort PortOf(PortUse use, IPEndPoint at, bool usesTls) => new(use, $"{at.Address}", at.Port, usesTls);
+    }
 
     /// <summary>The ports of one protocol.</summary>
     public Listener[] ListenersOf(Protocol protocol) => [.. Listeners.Where(listener => listener.Kind.Protocol == protocol)];

@@ -66,6 +66,8 @@ internal static partial class NodeProcess
             Version = ProgramVersion.Number,
         };
         broker.Monitor.CertificateDaysLeft = () => plan.Certificates?.DaysLeft;
+        broker.Monitor.Ports = plan.Ports();
+        broker.Monitor.MaxOpenFiles = OpenFileLimit.OfProcess();
         var service = new HttpService(broker, connections) { Scheme = plan.Scheme };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
         using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics() : null;

@@ -49,8 +49,28 @@ internal static class ExpectedAccess
             GET /api/extensions
             GET /api/federation-links
             GET /api/shovels
+            GET /api/federation-links/state/down
+            GET /api/deprecated-features
+            GET /api/deprecated-features/used
+            GET /api/auth
+            GET /api/version
+            GET /api/queues/detailed
+            GET /api/parameters/{component}
+            GET /api/global-parameters/{parameter}
             GET /api/healthchecks/node
             GET /api/health/checks/alarms
+            GET /api/health/checks/is-in-service
+            GET /api/health/checks/ready-to-serve-clients
+            GET /api/health/checks/below-node-connection-limit
+            GET /api/health/checks/reached-target-cluster-size
+            GET /api/health/checks/metadata-store/initialized
+            GET /api/health/checks/metadata-store/initialized/with-data
+            GET /api/health/checks/quorum-queues-without-elected-leaders/all-vhosts
+            GET /api/health/checks/quorum-queues-without-elected-leaders/all-vhosts/pattern/{pattern}
+            GET /api/health/checks/quorum-queues-without-elected-leaders/vhost/{vhost}
+            GET /api/health/checks/quorum-queues-without-elected-leaders/vhost/{vhost}/pattern/{pattern}
+            GET /api/health/checks/port-listener/{port}
+            GET /api/health/checks/protocol-listener/{protocols}
             GET /api/health/checks/local-alarms
             GET /api/health/checks/virtual-hosts
             GET /api/health/checks/node-is-quorum-critical
@@ -70,6 +90,10 @@ internal static class ExpectedAccess
             GET /v1/policies
             GET /v1/policies/{policy}
             GET /api/aliveness-test/{vhost}
+            GET /api/shovels/{vhost}
+            GET /api/federation-links/{vhost}
+            GET /api/parameters/{component}/{vhost}
+            GET /api/parameters/{component}/{vhost}/{parameter}
             GET /api/vhosts/{vhost}
             GET /api/vhost-limits/{vhost}
             GET /v1/vhosts/{vhost}/limits
@@ -131,6 +155,7 @@ internal static class ExpectedAccess
             GET /v1/connections
             GET /api/nodes
             GET /api/nodes/{node}
+            GET /api/nodes/{node}/memory
             GET /api/connections
             GET /api/connections/{connection}
             GET /api/connections/{connection}/channels
@@ -146,6 +171,10 @@ internal static class ExpectedAccess
             DELETE /v1/policies/{policy}
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/policies/{vhost}/{policy}
+            PUT /api/parameters/{component}/{vhost}/{parameter}
+            DELETE /api/parameters/{component}/{vhost}/{parameter}
+            PUT /api/global-parameters/{parameter}
+            DELETE /api/global-parameters/{parameter}
             DELETE /v1/connections/{connection}
             DELETE /v1/connections/{connection}/channels/{channel}
             DELETE /api/connections/{connection}
@@ -155,6 +184,8 @@ internal static class ExpectedAccess
             PATCH /v1/cluster/members/{node} | {"peer": "127.0.0.1:7002", "client": "127.0.0.1:8082"}
             DELETE /v1/cluster/members/{node}
             GET /v1/backup
+            PUT /api/cluster-name | {"name": "other"}
+            PUT /api/feature-flags/{flag}/enable
             PUT /v1/vhosts/{vhost}
             DELETE /v1/vhosts/{vhost}
             GET /v1/users

@@ -16,6 +16,11 @@ public sealed partial class RoutePermissionTests
     /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
     private static readonly string[] _unsuccessful =
     [
+        "PUT /api/cluster-name", "GET /api/nodes/{node}/memory", "GET /api/global-parameters/{parameter}",
+        "PUT /api/global-parameters/{parameter}", "DELETE /api/global-parameters/{parameter}",
+        "PUT /api/parameters/{component}/{vhost}/{parameter}", "DELETE /api/parameters/{component}/{vhost}/{parameter}",
+        "GET /api/health/checks/port-listener/{port}", "GET /api/health/checks/protocol-listener/{protocols}",
+        "GET /api/health/checks/node-is-quorum-critical", "GET /api/health/checks/node-is-mirror-sync-critical",
         "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
         "DELETE /api/connections/{connection}", "DELETE /v1/vhosts/{vhost}", "DELETE /api/vhosts/{vhost}", "PUT /v1/users/{user}",
         "DELETE /v1/connections/{connection}", "DELETE /v1/connections/{connection}/channels/{channel}",
@@ -40,6 +45,12 @@ public sealed partial class RoutePermissionTests
         ["channel"] = "1",
         ["count"] = "1",
         ["unit"] = "days",
+        ["port"] = "1",
+        ["protocols"] = "amqp",
+        ["pattern"] = "a",
+        ["flag"] = "quorum_queue",
+        ["component"] = "operator_policy",
+        ["parameter"] = "short",
         ["limit"] = "max-connections",
     };
 

@@ -129,7 +129,7 @@ internal sealed class TopologyReader
     /// <summary>Reads a queue in RabbitMQ's form; null if the queue is left out.</summary>
     private QueueDeclaration? ReadDeclaration(ImportItem item, PlannedHost host, ManagementFields fields)
     {
-        (bool durable, bool autoDelete) = (fields.Boolean("durable") ?? true, fields.Boolean("auto_delete") ?? false);
+        (bool durable, bool autoDelete) = (fields.OptionalFlag("durable") ?? true, fields.OptionalFlag("auto_delete") ?? false);
         FieldTable arguments = fields.Table("arguments");
         string? type = (arguments.IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument))
             ?? (host.DefaultsToStreams ? "stream" : null);
@@ -246,9 +246,9 @@ internal sealed class TopologyReader
 
         ExchangeSettings settings = ExchangeArguments.Read(type, arguments) with
         {
-            Durable = fields.Boolean("durable") ?? true,
-            AutoDelete = fields.Boolean("auto_delete") ?? false,
-            IsInternal = fields.Boolean("internal") ?? false,
+            Durable = fields.OptionalFlag("durable") ?? true,
+            AutoDelete = fields.OptionalFlag("auto_delete") ?? false,
+            IsInternal = fields.OptionalFlag("internal") ?? false,
         };
         if (written.Names().Except(_exchangeArguments).ToArray() is [_, ..] idle)
         {
