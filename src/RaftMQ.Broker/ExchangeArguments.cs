@@ -45,7 +45,7 @@ public static class ExchangeArguments
                 + $"received {wanted} but current is {current}"
             : null;
 
-    /// <summary>The first property in which a declaration differs, and both values as text; null if they are equivalent.</summary>
+    /// <summary>The first property in which a declaration differs, with both values as text; null if there is none.</summary>
     public static (string Name, string Received, string Current)? Difference(ExchangeSettings current, ExchangeSettings received)
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =

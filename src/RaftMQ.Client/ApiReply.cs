@@ -82,7 +82,9 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
         ReplyKind kind = isUnavailable ? ReplyKind.Unavailable
             : code == Reason.OutcomeUnknown.Token || code == Reason.Internal.Token ? ReplyKind.Unknown
             : ReplyKind.Refused;
-        string problem = code == Reason.NotFound.Token
+
+        // The management API, whose errors have no type, uses the same code for a missing virtual host.
+        string problem = code == Reason.NotFound.Token && error!.Type != ""
             ? $"{node} does not support this command; a newer program may"
             : ErrorText.Of(error) ?? $"{node} responded {(int)status} without a reason; is it the client address of a node?";
         return new ApiReply(kind, json, problem) { Status = status, Error = error };

@@ -30,7 +30,11 @@ internal static class DefinitionsCommand
             "export", "Write the definitions as JSON.", "raftmq definitions export definitions.json") { file };
         return ForWholeCluster(command.Runs(async call =>
         {
-            call.Api.RequirePrivate();
+            if (call.Api.VirtualHost is null)
+            {
+                call.Api.RequirePrivate();
+            }
+
             ApiReply reply = await call.Api.ExportDefinitionsAsync(call.Cancellation);
             Write(call.Get(file), reply.Required());
             string[] users =
@@ -41,14 +45,15 @@ internal static class DefinitionsCommand
             if (users.Length > 0)
             {
                 await Console.Error.WriteLineAsync(
-                    $"warning: in RabbitMQ these users would have no password, as it cannot read their hash: {string.Join(", ", users)}");
+                    "warning: RabbitMQ cannot read the hashes of these users, so they would have no password there: "
+                    + string.Join(", ", users));
             }
         }));
     }
 
     private static Command Import()
     {
-        var file = new Argument<string>("FILE") { Description = "A definitions file of RabbitMQ or RaftMQ, or - for standard input." };
+        var file = new Argument<string>("FILE") { Description = "A file of RabbitMQ or RaftMQ, or - for standard input." };
         var dryRun = new Option<bool>("--dry-run") { Description = "Check the file and print the report, but change nothing." };
         var skip = new Option<bool>("--skip-unsupported")
         {
@@ -69,7 +74,8 @@ internal static class DefinitionsCommand
             {
                 string advice = reply.Value.Problems.All(note => note.Unsupported) ? "add --skip-unsupported to import the rest"
                     : "correct the file";
-                throw new CommandFailedException(ExitCode.ClusterRefused, $"the file is refused, and nothing was changed; {advice}");
+                throw new CommandFailedException(
+                    ExitCode.ClusterRefused, $"the file is refused, and nothing was changed; {advice}");
             }
         }));
     }
@@ -94,7 +100,8 @@ internal static class DefinitionsCommand
             .. report.Accepted ? [$"{(report.DryRun ? "would import" : "imported")} {counts}"] : Array.Empty<string>(),
         ]);
 
-        static string PluralOf(string kind, int count) => count == 1 ? kind : kind.EndsWith('y') ? $"{kind[..^1]}ies" : $"{kind}s";
+        static string PluralOf(string kind, int count) =>
+            count == 1 ? kind : kind.EndsWith('y') ? $"{kind[..^1]}ies" : $"{kind}s";
     }
 
     private static async Task<ReadOnlyMemory<byte>> ReadAsync(string path)
@@ -114,7 +121,7 @@ internal static class DefinitionsCommand
         }
     }
 
-    /// <summary>Writes indented JSON. The file has password hashes, so a file that exists loses its other readers first.</summary>
+    /// <summary>Writes indented JSON. Only the owner may read the file, because it has password hashes.</summary>
     private static void Write(string path, JsonElement document)
     {
         const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -127,6 +134,8 @@ internal static class DefinitionsCommand
             }
 
             using Stream output = path == Standard ? Console.OpenStandardOutput() : new FileStream(path, options);
+
+            // A file that exists keeps its mode, so set the mode again. A device such as /dev/null is left alone.
             if (output is FileStream file && !OperatingSystem.IsWindows()
                 && !file.Name.StartsWith("/dev/", StringComparison.Ordinal))
             {

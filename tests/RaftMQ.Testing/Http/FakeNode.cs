@@ -37,6 +37,9 @@ internal sealed class FakeNode : IQueueService
     /// <summary>This many requests are still executed before <see cref="Prescribed"/> applies.</summary>
     public int PrescribedAfter { get; set; }
 
+    /// <summary>Whether linearizable reads ignore <see cref="Prescribed"/>.</summary>
+    public bool ReadsSucceed { get; set; }
+
     /// <summary>Whether requests wait until their client disconnects.</summary>
     public bool Holds { get; set; }
 
@@ -156,7 +159,7 @@ internal sealed class FakeNode : IQueueService
         await ReadyToRead;
         lock (_gate)
         {
-            return Prescribed is { } end
+            return Prescribed is { } end && !ReadsSucceed
                 ? new ReadResult<TValue>(end.Outcome, 0, end.Leader) { Limit = end.Limit }
                 : new ReadResult<TValue>(RequestOutcome.Replied, Queues.LastIndex, new NodeId(1), Queues.Read(read));
         }

@@ -29,7 +29,8 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     public const string FormatField = "rabbitmq_definition_format";
     public const string SingleHostFormat = "single_virtual_host";
 
-    private static readonly RabbitKey[] _keys = [.. SettingTable.Rows.SelectMany(row => row.Keys), .. SettingTable.KeysWithoutEffect];
+    private static readonly RabbitKey[] _keys =
+        [.. SettingTable.Rows.SelectMany(row => row.Keys), .. SettingTable.KeysWithoutEffect];
 
     private static readonly string[] _keysThatRabbitMqRefuses =
         [.. _keys.Where(key => (key.Use & (KeyUse.Extension | KeyUse.Removed)) != 0).Select(key => key.Name)];
@@ -41,7 +42,8 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         "routing_key",
     ];
 
-    private readonly Dictionary<uint, string> _hosts = definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
+    private readonly Dictionary<uint, string> _hosts =
+        definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
 
     /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
     /// <param name="version">The version of RaftMQ.</param>
@@ -66,7 +68,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
             VirtualHostRoutes.Describe(only)["metadata"]!.WriteTo(writer);
         }
 
-        foreach ((string name, IEnumerable<JsonObject> items) in (accounts is null ? [] : ListsOf(accounts)).Concat(ListsOfHosts()))
+        foreach ((string name, IEnumerable<JsonObject> items) in ListsOf(accounts).Concat(ListsOfHosts()))
         {
             writer.WritePropertyName(name);
             await ManagementResponse.WriteListAsync(context, writer, items);
@@ -153,7 +155,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         }
     }
 
-    private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOf(Accounts accounts) =>
+    private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOf(Accounts? accounts) => accounts is null ? [] :
     [
         ("users", accounts.Users.Select(UserRoutes.Export)),
         ("vhosts", definitions.VirtualHosts.Select(VirtualHostRoutes.Describe)),
@@ -181,7 +183,8 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
                 definitions.Exchanges.Where(each => !each.Name.Bytes.Span.StartsWith("amq."u8)),
                 each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
             ("bindings", Describe(
-                definitions.Bindings.Where(each => each.ToExchange || !exclusive.Contains(new(each.Target.Bytes, each.VirtualHost))),
+                definitions.Bindings.Where(each =>
+                    each.ToExchange || !exclusive.Contains(new(each.Target.Bytes, each.VirtualHost))),
                 each => each.VirtualHost, (each, host) => WithoutState(QueueJson.Of(each, host)))),
         ];
 

@@ -57,8 +57,9 @@ public static class DefinitionImport
         ImportReport report = plan.Notes.ToReport();
         foreach (IGrouping<ImportStage, ImportStep> stage in report is { Accepted: true, DryRun: false } ? plan.Stages : [])
         {
-            // Users go one by one. A user may need a password hash, and a login waits for all hashes that were requested before.
-            foreach (ImportStep[] steps in stage.Chunk(stage.Key == ImportStage.Users ? 1 : AtOnce))
+            // Accounts go one by one. A login waits for all password hashes that were requested before it. And the first change
+            // of the built-in guest stores its permissions, which must not overwrite those of the file.
+            foreach (ImportStep[] steps in stage.Chunk(stage.Key >= ImportStage.Users ? 1 : AtOnce))
             {
                 await Task.WhenAll(steps.Select(ExecuteAsync));
             }

@@ -92,7 +92,8 @@ internal sealed class DefinitionRoutes(HttpService service)
             return;
         }
 
-        foreach (string line in report.Skipped.Select(note => $"left out: {note.Line}").Concat(report.Warnings.Select(note => note.Line)))
+        IEnumerable<string> skipped = report.Skipped.Select(note => $"left out: {note.Line}");
+        foreach (string line in skipped.Concat(report.Warnings.Select(note => note.Line)))
         {
             ManagementResponse.Warn(context, line);
         }
@@ -103,10 +104,13 @@ internal sealed class DefinitionRoutes(HttpService service)
     /// <summary>Sends the report, and all its problems as the <c>reason</c> that RabbitMQ's tools print.</summary>
     private static Task RefuseAsync(HttpContext context, Reason reason, ImportReport report)
     {
-        string advice = report.Problems.Any(note => note.Unsupported) ? $" (?{SkipUnsupported}=true leaves out what is not supported)" : "";
+        string advice = report.Problems.Any(note => note.Unsupported)
+            ? $" (?{SkipUnsupported}=true leaves out what is not supported)"
+            : "";
+        string problems = string.Join('\n', report.Problems.Select(note => note.Line));
         JsonObject response = JsonOf(report);
         response.Insert(0, "error", "bad_request");
-        response.Insert(1, "reason", $"nothing was imported{advice}:\n{string.Join('\n', report.Problems.Select(note => note.Line))}");
+        response.Insert(1, "reason", $"nothing was imported{advice}:\n{problems}");
         ProblemWriter.SetReason(context.Response, new Problem(reason));
         context.Response.StatusCode = StatusCodes.Status400BadRequest;
         return SendAsync(context, response);
@@ -146,12 +150,16 @@ internal sealed class DefinitionRoutes(HttpService service)
 
         foreach (Range part in body.Split(Encoding.UTF8.GetBytes($"\r\n--{HeaderUtilities.RemoveQuotes(type.Boundary)}")))
         {
-            if (body[part].IndexOf("\r\n\r\n"u8) is >= 0 and var length && body[part][..length].IndexOf(" name=\"file\""u8) >= 0)
+            if (body[part].IndexOf("\r\n\r\n"u8) is >= 0 and var length && NamesFile(body[part][..length]))
             {
                 return (part.Start.Value + length + 4)..part.End;
             }
         }
 
         throw ImportPlan.Invalid("the form has no field file", "send the definitions in it, or as the body");
+
+        static bool NamesFile(ReadOnlySpan<byte> headers) =>
+            headers.IndexOf(" name=\"file\""u8) >= 0 || headers.IndexOf(" name=file;"u8) >= 0
+            || headers.EndsWith(" name=file"u8);
     }
 }

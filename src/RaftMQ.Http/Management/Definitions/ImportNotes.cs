@@ -1,3 +1,4 @@
+using System.Text;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Management;
@@ -82,5 +83,5 @@ internal readonly record struct ImportItem(string Kind, string Name, string? Hos
 
     /// <summary>Shortens a text and replaces its control characters, because notes reach terminals and logs.</summary>
     private static string Printable(string text) =>
-        string.Concat(text.EnumerateRunes().Take(MaxCharacters).Select(rune => System.Text.Rune.IsControl(rune) ? new('?') : rune));
+        string.Concat(text.EnumerateRunes().Take(MaxCharacters).Select(rune => Rune.IsControl(rune) ? new('?') : rune));
 }

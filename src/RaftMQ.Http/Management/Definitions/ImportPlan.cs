@@ -10,6 +10,9 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed class ImportPlan(BrokerSession session, ImportState state, ManagementFields file, ImportOptions options)
 {
+    /// <summary>A list may have this many items, or as many as the cluster may have queues or bindings.</summary>
+    private const int MinListLimit = 100_000;
+
     /// <summary>The top-level fields that say where a file comes from.</summary>
     private static readonly string[] _origin =
     [
@@ -83,7 +86,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     {
         _read.Add(list);
         IEnumerable<ManagementFields> items = [];
-        Check(ImportItem.File, () => items = file.HasContent(list) ? file.List(list) : []);
+        Check(ImportItem.File, () => items = ItemsOf(list));
         foreach ((int index, ManagementFields fields) in items.Index())
         {
             var item = new ImportItem(kind, $"#{index + 1}");
@@ -105,7 +108,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
     public PlannedHost HostOf(ImportItem item) => _hosts.GetValueOrDefault(item.Host!) is { IsDeleted: false } host ? host
         : throw Invalid("the vhost does not exist", "add it to the list vhosts, or create it first");
 
-    /// <summary>Plans an item that replaces an existing item of its name. Of two such items in a file, the last is used.</summary>
+    /// <summary>Plans an item that replaces the item of its name. If the file has two, the last is used.</summary>
     /// <returns>Whether this is the first item of its name in the file.</returns>
     public bool Set(ImportStep step)
     {
@@ -144,6 +147,14 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
         {
             _steps[key] = step;
         }
+    }
+
+    /// <summary>The items of a list. Their number is bounded, because an item needs more memory than its JSON.</summary>
+    private IEnumerable<ManagementFields> ItemsOf(string list)
+    {
+        int max = Math.Max(MinListLimit, Math.Max(state.Limits.MaxQueues, state.Limits.MaxBindings));
+        IEnumerable<ManagementFields> items = file.HasContent(list) ? file.List(list) : [];
+        return items.Count() <= max ? items : throw Invalid($"the list {list} has more than {max} items", "split the file");
     }
 
     private void Check(ImportItem item, Action read)

@@ -89,7 +89,8 @@ internal sealed class PolicyReader(ImportPlan plan)
 
         // The highest priority starts first, so that a policy of lower priority never applies to a queue temporarily.
         var step = new ImportStep(
-            ImportStage.Policies, item, () => plan.Session.SetPolicyAsync(policy with { VirtualHost = host.Id }), policy.Priority);
+            ImportStage.Policies, item, () => plan.Session.SetPolicyAsync(policy with { VirtualHost = host.Id }),
+            policy.Priority);
         if (plan.Set(step))
         {
             CheckLimits(item, host, policy);
@@ -122,7 +123,8 @@ internal sealed class PolicyReader(ImportPlan plan)
 
     private void CheckLimits(ImportItem item, PlannedHost host, Policy policy)
     {
-        Policy? former = _existing[host.Id].FirstOrDefault(each => each.Name == policy.Name && each.IsOperator == policy.IsOperator);
+        Policy? former =
+            _existing[host.Id].FirstOrDefault(each => each.Name == policy.Name && each.IsOperator == policy.IsOperator);
         if (former is null)
         {
             plan.Limits.Add(item, host, DefinitionSize.Of(policy));

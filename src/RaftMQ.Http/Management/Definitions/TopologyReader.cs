@@ -86,7 +86,7 @@ internal sealed class TopologyReader
             fields => $"{fields.Required("source")}' to '{fields.Required("destination")}");
     }
 
-    /// <summary>Compares arguments as JSON, because a file does not say how many bytes an AMQP client has used for a number.</summary>
+    /// <summary>Compares arguments as JSON, because a file does not have the AMQP types of its numbers.</summary>
     private static (string, Binding, string) KeyOf(string host, Binding binding) => (
         host, binding with { VirtualHost = 0, Arguments = default },
         binding.Arguments.IsEmpty ? "" : FieldJson.ToNode(binding.Arguments).ToJsonString());
@@ -215,7 +215,8 @@ internal sealed class TopologyReader
         ExchangeSettings current = _exchanges[item];
         WarnOfDifference(
             item, isFirst,
-            ExchangeArguments.Difference(current, settings) is var (field, wanted, present) ? $"{field} is {present}, not {wanted}"
+            ExchangeArguments.Difference(current, settings) is var (field, wanted, present)
+                ? $"{field} is {present}, not {wanted}"
                 : AreEqual(ExchangeArguments.ArgumentsOf(current), settings.Arguments) ? null
                 : "it has other arguments");
     }
@@ -297,7 +298,8 @@ internal sealed class TopologyReader
     private static Binding BindingOf(ImportItem source, ImportItem target, ManagementFields fields)
     {
         var key = Utf8Text.Of(fields.Text("routing_key") ?? "");
-        return target.Kind is not (Queue or Exchange) ? throw ImportPlan.Invalid("invalid destination_type", "use queue or exchange")
+        return target.Kind is not (Queue or Exchange)
+                ? throw ImportPlan.Invalid("invalid destination_type", "use queue or exchange")
             : key.Bytes.Length > byte.MaxValue
                 ? throw ImportPlan.Invalid("the routing_key is too long", $"use at most {byte.MaxValue} bytes")
             : BindingArguments.Normalize(new Binding(0, Utf8Text.Of(source.Name), Utf8Text.Of(target.Name), key)
