@@ -7,10 +7,13 @@ namespace RaftMQ.Broker.Security;
 
 /// <summary>
 /// Replaces a <see cref="RabbitMqHash"/> after its user has logged in. The login does not wait for the write. If the write fails,
-/// the next login tries again.
+/// a later login tries again.
 /// </summary>
 internal sealed class WeakHashes(MessageBroker broker)
 {
+    /// <summary>A cluster at its memory limit refuses the longer hash. Without a pause, each request would cost a hash.</summary>
+    private static readonly TimeSpan _pauseAfterRefusal = TimeSpan.FromMinutes(1);
+
     /// <summary>The users whose hash this node is replacing now.</summary>
     private readonly ConcurrentDictionary<string, bool> _running = [];
 
@@ -38,7 +41,10 @@ internal sealed class WeakHashes(MessageBroker broker)
             broker.Audit.Record(caller, set, result);
 
             // The status of the node may still show the weak hash. Without this read, the next login would replace it again.
-            await broker.Accounts.ReadAsync(CancellationToken.None);
+            if ((await broker.Accounts.ReadAsync(CancellationToken.None)).FindUser(user.Name)?.PasswordHash == user.PasswordHash)
+            {
+                await Task.Delay(_pauseAfterRefusal, broker.Clock);
+            }
         }
         catch (ProblemException)
         {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 
 namespace RaftMQ.Cli.Dev;
@@ -7,6 +8,9 @@ internal sealed record NodeView(int Node, string Role, ulong Term)
 {
     /// <summary>The role of a node that does not respond.</summary>
     public const string NotRunning = "not up";
+
+    /// <summary>The role of a node that runs but wants a login, because the guest was deleted or has another password.</summary>
+    public const string Hidden = "up";
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(1) };
 
@@ -18,6 +22,10 @@ internal sealed record NodeView(int Node, string Role, ulong Term)
             using JsonDocument status = await JsonDocument.ParseAsync(body);
             return new NodeView(
                 node, status.RootElement.GetProperty("role").GetString()!, status.RootElement.GetProperty("term").GetUInt64());
+        }
+        catch (HttpRequestException refused) when (refused.StatusCode == HttpStatusCode.Unauthorized)
+        {
+            return new NodeView(node, Hidden, 0);
         }
         catch (Exception gone) when (gone is HttpRequestException or OperationCanceledException or JsonException or IOException)
         {

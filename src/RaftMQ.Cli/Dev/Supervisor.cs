@@ -132,13 +132,14 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     {
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
         NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
-        bool isComplete = leader is not null && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
+        bool mayHaveLeader = leader is not null || Array.Exists(views, view => view.Role == NodeView.Hidden);
+        bool isComplete = mayHaveLeader && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
         _nextLookMs = isComplete ? Environment.TickCount64 + SettledIntervalMs : 0;
         if (!_tableIsShown && (isComplete || Environment.TickCount64 - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);
             _tableIsShown = true;
-            if (leader is null)
+            if (!mayHaveLeader)
             {
                 screen.NoLeader();
             }

@@ -206,7 +206,7 @@ public sealed class LoginLimitTests
             times[users[i % users.Length]].Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
         }
 
-        // The three times of a round are compared, because the speed of the machine changes.
+        // The times of a round are compared, because the speed of the machine changes.
         double[] ratios = [.. users.Select(user =>
             times[user].Zip(times["admin"], (own, admin) => own / admin).Order().ElementAt(10))];
         TestContext.Current.TestOutputHelper!.WriteLine(
