@@ -132,9 +132,12 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     {
         NodeView[] views = await Task.WhenAll(_plan.Nodes.Select(AskAsync));
         NodeView? leader = views.Where(view => view.Role == "Leader").MaxBy(view => view.Term);
-        bool mayHaveLeader = leader is not null || Array.Exists(views, view => view.Role == NodeView.Hidden);
+        bool isHidden = Array.Exists(views, view => view.Role == NodeView.Hidden);
+        bool mayHaveLeader = leader is not null || isHidden;
         bool isComplete = mayHaveLeader && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
-        _nextLookMs = isComplete ? Environment.TickCount64 + SettledIntervalMs : 0;
+
+        // Stop polling nodes that want a login, because they write each refusal to the audit log.
+        _nextLookMs = !isComplete ? 0 : isHidden ? long.MaxValue : Environment.TickCount64 + SettledIntervalMs;
         if (!_tableIsShown && (isComplete || Environment.TickCount64 - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);
