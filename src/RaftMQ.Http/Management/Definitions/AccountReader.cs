@@ -53,8 +53,12 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         }
 
         bool isOwn = item.Name == Session.Caller.Login.User && (former is not null || IsBuiltInGuest(item.Name));
+
+        // A login waits for all strong hashes that were requested before it, so the import requests one at a time.
+        bool mayHash = changes.Password is not null || (former is not null && UserRoutes.HasOwnHash(former));
         var step = new ImportStep(
-            isOwn ? ImportStage.OwnUser : ImportStage.Users, item, () => Session.SetUserAsync(item.Name, changes));
+            isOwn ? ImportStage.OwnUser : ImportStage.Users, item, () => Session.SetUserAsync(item.Name, changes),
+            IsAlone: mayHash);
         if (plan.Set(step) && former is null)
         {
             plan.Limits.AddAccount(item, existing);
@@ -65,8 +69,11 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     {
         PlannedHost host = plan.HostOf(item);
         Permission permission = PermissionRoutes.Read(UserOf(fields), host.Id, fields);
+
+        // The first change of the built-in guest stores its permissions, which must not overwrite those of the file.
         var step = new ImportStep(
-            ImportStage.Permissions, item, () => Session.SetPermissionAsync(permission with { VirtualHost = host.Id }));
+            ImportStage.Permissions, item, () => Session.SetPermissionAsync(permission with { VirtualHost = host.Id }),
+            IsAlone: IsBuiltInGuest(permission.User));
         if (plan.Set(step) && _accounts.FindPermission(permission.User, host.Id) is null)
         {
             plan.Limits.AddAccount(item, existing);
@@ -78,7 +85,8 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         PlannedHost host = plan.HostOf(item);
         TopicPermission topic = PermissionRoutes.ReadTopic(UserOf(fields), host.Id, fields);
         var step = new ImportStep(
-            ImportStage.TopicPermissions, item, () => Session.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }));
+            ImportStage.TopicPermissions, item, () => Session.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }),
+            IsAlone: IsBuiltInGuest(topic.User));
         if (plan.Set(step) && _accounts.FindTopicPermission(topic.User, host.Id, topic.Exchange) is null)
         {
             plan.Limits.AddAccount(item, existing);

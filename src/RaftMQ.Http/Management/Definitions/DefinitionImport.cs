@@ -57,9 +57,8 @@ public static class DefinitionImport
         ImportReport report = plan.Notes.ToReport();
         foreach (IGrouping<ImportStage, ImportStep> stage in report is { Accepted: true, DryRun: false } ? plan.Stages : [])
         {
-            // Accounts go one by one. A login waits for all password hashes that were requested before it. And the first change
-            // of the built-in guest stores its permissions, which must not overwrite those of the file.
-            foreach (ImportStep[] steps in stage.Chunk(stage.Key >= ImportStage.Users ? 1 : AtOnce))
+            IEnumerable<ImportStep[]> alone = stage.Where(step => step.IsAlone).Chunk(1);
+            foreach (ImportStep[] steps in alone.Concat(stage.Where(step => !step.IsAlone).Chunk(AtOnce)))
             {
                 await Task.WhenAll(steps.Select(ExecuteAsync));
             }

@@ -256,7 +256,9 @@ internal enum ImportStage
 
 /// <summary>One change of an import. Executing a step twice has the same effect as executing it once.</summary>
 /// <param name="Priority">Within a stage, the highest priority starts first.</param>
-internal sealed record ImportStep(ImportStage Stage, ImportItem Item, Func<Task> ExecuteAsync, long Priority = 0);
+/// <param name="IsAlone">Whether no other step may run at the same time.</param>
+internal sealed record ImportStep(
+    ImportStage Stage, ImportItem Item, Func<Task> ExecuteAsync, long Priority = 0, bool IsAlone = false);
 
 /// <summary>A virtual host as it will be after the import.</summary>
 /// <param name="existing">Null if the import creates the virtual host.</param>
