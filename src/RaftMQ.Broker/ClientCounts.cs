@@ -10,6 +10,7 @@ public sealed class ClientCounts
     private readonly Dictionary<(Resource, string User), long> _ofUsers = [];
     private readonly Dictionary<(Resource Resource, uint VirtualHost), long> _ofHosts = [];
     private readonly Dictionary<Resource, long> _ofNode = [];
+    private readonly Dictionary<Resource, long> _opened = [];
 
     /// <summary>This node's limit for each counted resource. The virtual hosts share each limit.</summary>
     public ConcurrentDictionary<Resource, long> Limits { get; } = [];
@@ -25,6 +26,7 @@ public sealed class ClientCounts
     {
         lock (_gate)
         {
+            Add(_opened, key.Resource, Math.Max(amount, 0));
             return new ClientUse(
                 Add(_ofUsers, (key.Resource, key.User), amount), Add(_ofHosts, (key.Resource, key.VirtualHost), amount),
                 Add(_ofNode, key.Resource, amount));
@@ -43,6 +45,16 @@ public sealed class ClientCounts
         lock (_gate)
         {
             return [.. _ofHosts.Where(each => each.Key.Resource == resource).Select(each => (each.Key.VirtualHost, each.Value))];
+        }
+    }
+
+    /// <summary>How many connections or channels were opened and closed on this node since its start.</summary>
+    internal (long Opened, long Closed) ChurnOf(Resource resource)
+    {
+        lock (_gate)
+        {
+            long opened = _opened.GetValueOrDefault(resource);
+            return (opened, opened - _ofNode.GetValueOrDefault(resource));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -74,6 +75,12 @@ public interface IListedClient
 
     /// <summary>Whether the client has published with neither a confirm nor a transaction.</summary>
     bool PublishesWithoutConfirms { get; }
+
+    /// <summary>Describes a channel, with an empty list of consumers; null if the channel does not exist.</summary>
+    ChannelDetails? DescribeChannel(int number);
+
+    /// <summary>The consumers of a channel in the order of their ids, from an id on.</summary>
+    IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId);
 
     /// <summary>Closes the connection.</summary>
     /// <param name="reason">The text that the client receives.</param>

@@ -1,4 +1,5 @@
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.History;
 using RaftMQ.Broker.Metrics;
 using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
@@ -23,11 +24,18 @@ public sealed partial class MessageBroker
     public NodeMonitor Monitor => EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version));
 
     /// <summary>Queries the other nodes, and responds to their queries.</summary>
-    public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients));
+    public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients, History));
 
-    internal OverviewSampler Overviews => EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers));
+    internal Sampler History => EnsureInitialized(
+        ref field, () => new Sampler(Node, Clients.Counts, Clock, Sampler.BudgetOf(Configuration.Replica.Heap.Bytes)));
 
-    internal OverviewStreams Streams => EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews));
+    internal OverviewSampler Overviews => EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers, History));
+
+    internal OverviewStreams Streams =>
+        EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews, History));
+
+    internal ClusterClients AllClients =>
+        EnsureInitialized(ref field, () => new ClusterClients(Peers, Configuration.Replica.Heap.Bytes));
 
     internal NodeCensus Census => EnsureInitialized(ref field, () => new NodeCensus(Monitor, Peers));
 
@@ -37,5 +45,14 @@ public sealed partial class MessageBroker
     internal NodeMetrics? Metrics { get; private set; }
 
     /// <summary>Starts recording metrics for <c>/metrics</c>. Dispose the returned object to stop.</summary>
-    public IDisposable StartMetrics() => Metrics = new NodeMetrics(Node, Monitor);
+    /// <param name="withRabbitMqNames">Whether the node also offers metrics with the names of RabbitMQ.</param>
+    public IDisposable StartMetrics(bool withRabbitMqNames = false) =>
+        Metrics = new NodeMetrics(Node, Monitor, Clients, withRabbitMqNames);
+
+    /// <summary>Starts taking the samples from which all rates come. Dispose the returned object to stop.</summary>
+    public IDisposable StartHistory()
+    {
+        History.Start();
+        return History;
+    }
 }

@@ -32,7 +32,7 @@ public sealed record Overview
     /// <summary>The sums over the queues; null while the node cannot read its queues.</summary>
     public required OverviewTotals? Totals { get; init; }
 
-    /// <summary>Messages per second; null if there are no recent totals to compare with.</summary>
+    /// <summary>Messages per second in the last 5 to 10 seconds; null if the node has no sample to compare with.</summary>
     public required OverviewRates? Rates { get; init; }
 }
 
@@ -81,7 +81,7 @@ public sealed record OverviewRates(double Published, double Delivered, double Ac
 /// <summary>The event <c>queue</c> of the event stream.</summary>
 /// <param name="TimeMs">When the counts were read, in milliseconds since 1970.</param>
 /// <param name="Totals">Null while the queue does not exist.</param>
-/// <param name="Rates">Null if there are no recent totals to compare with.</param>
+/// <param name="Rates">Null if the node has no sample to compare with.</param>
 public sealed record QueueOverview(string Queue, string Vhost, long TimeMs, OverviewTotals? Totals, OverviewRates? Rates);
 
 /// <summary>The event <c>end</c> of the event stream.</summary>

@@ -12,7 +12,7 @@ namespace RaftMQ.Queues;
 /// The replicated state machine: queues, messages, consumers, runs and keys. The same entries in the same order give the same
 /// state, the same results and the same deliveries on every node. The engine has no clock; time comes with the entries.
 /// </summary>
-public sealed class QueueEngine
+public sealed partial class QueueEngine
 {
     private EngineState _state;
     private RequestScope _scope;
@@ -391,7 +391,7 @@ public sealed class QueueEngine
     [MemberNotNull(nameof(_state), nameof(_scope), nameof(_rules), nameof(_hash))]
     private void Begin(EngineState state)
     {
-        _scope = new RequestScope();
+        (_scope, CountedSince) = (new RequestScope(), state.LastIndex);
         (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
@@ -70,6 +71,14 @@ internal sealed class AmqpChannel
 
     /// <inheritdoc cref="PublishMethods.CountTick"/>
     public int CountPublishTick() => _hasEnded ? 0 : _publishes.CountTick();
+
+    /// <inheritdoc cref="IListedClient.DescribeChannel"/>
+    public ChannelDetails Describe() => new(
+        Number, _publishes.HasConfirms, _transaction.IsOn, _consumers.Prefetch, Prefetch?.Limit ?? 0, Unsettled.Count,
+        _consumers.Subscribed().Length, []);
+
+    /// <inheritdoc cref="IListedClient.ConsumersOf"/>
+    public IEnumerable<ConsumerDetails> DescribeConsumers(uint fromId) => _consumers.Describe(fromId);
 
     /// <summary>Sends a method.</summary>
     public void Reply(AmqpMethod method, Action<FrameWriter>? arguments = null) =>

@@ -1,6 +1,7 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
@@ -45,11 +46,21 @@ internal sealed class AmqpConsumer : IConsumer
     /// <summary>Whether a message is accepted as soon as it is written to the socket.</summary>
     public required bool NeedsNoAck { get; init; }
 
+    /// <summary>Whether the client has asked to be the only consumer of the queue.</summary>
+    public required bool IsExclusive { get; init; }
+
+    /// <summary>The arguments of <c>basic.consume</c>, for the list of consumers.</summary>
+    public required FieldTable Arguments { get; init; }
+
+    /// <summary>Whether the cluster has added the consumer.</summary>
+    public bool IsSubscribed { get; private set; }
+
     /// <summary>Whether the client wants no <c>basic.consume-ok</c>.</summary>
     public required bool NoWait { private get; init; }
 
     /// <summary>The memory of the consumer on this node, outside of the replicated state.</summary>
-    public int Bytes => ObjectBytes + (Tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length;
+    public int Bytes =>
+        ObjectBytes + (Tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length + Arguments.Encoded.Length;
 
     /// <summary>Whether the client gets no more messages.</summary>
     public bool HasEnded => Channel.HasEnded;
@@ -90,6 +101,7 @@ internal sealed class AmqpConsumer : IConsumer
     /// <summary>Sends <c>basic.consume-ok</c> here, so that it comes before the first delivery.</summary>
     public void OnSubscribed()
     {
+        IsSubscribed = true;
         if (!NoWait)
         {
             Channel.Reply(AmqpMethod.BasicConsumeOk, writer => writer.ShortText(Tag));

@@ -1,6 +1,7 @@
 using RaftMQ.Amqp.Connections;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -15,8 +16,15 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private const int Exclusive = 4;
     private const int NoWait = 8;
 
+    /// <summary>
+    /// Only the reader of the connection changes this table. The reader locks the table for a change, and other threads lock it
+    /// to read it.
+    /// </summary>
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
     private int _prefetch;
+
+    /// <summary>The prefetch count that the client has set for each consumer; 0 for none.</summary>
+    public int Prefetch => _prefetch;
 
     /// <summary>The prefetch count of each consumer: the lower of the limits that are set, or 0.</summary>
     private int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
@@ -37,6 +45,24 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         _ => throw new AmqpException(ReplyCode.CommandInvalid, $"unexpected method {method}"),
     };
 
+    /// <summary>The consumers that get messages. Thread-safe.</summary>
+    public AmqpConsumer[] Subscribed()
+    {
+        lock (_consumers)
+        {
+            return [.. _consumers.Values.Where(consumer => consumer is { IsSubscribed: true, IsCancelled: false })];
+        }
+    }
+
+    /// <inheritdoc cref="IListedClient.ConsumersOf"/>
+    public IEnumerable<ConsumerDetails> Describe(uint fromId) =>
+        from consumer in Subscribed()
+        where consumer.Subscription.Id >= fromId
+        orderby consumer.Subscription.Id
+        select new ConsumerDetails(
+            consumer.Subscription.Id, consumer.Tag, $"{consumer.Queue}", consumer.NeedsNoAck, consumer.IsExclusive, _prefetch,
+            consumer.Arguments.Encoded);
+
     /// <inheritdoc cref="Subscription.StopDeliveriesAsync"/>
     public Task StopDeliveriesAsync() =>
         Task.WhenAll(_consumers.Values.Select(consumer => consumer.Subscription.StopDeliveriesAsync()));
@@ -49,7 +75,10 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             await consumer.Subscription.EndAsync();
         }
 
-        _consumers.Clear();
+        lock (_consumers)
+        {
+            _consumers.Clear();
+        }
     }
 
     /// <summary>
@@ -86,7 +115,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
-        (QueueName queue, string tag, byte flags, long? priority) = ReadConsume(payload);
+        (QueueName queue, string tag, byte flags, long? priority, FieldTable arguments) = ReadConsume(payload);
         tag = tag.Length > 0 ? tag : $"amq.ctag-{channel.Session.NextId()}";
         if (queue.ToString() == DirectReplies.QueueName)
         {
@@ -120,22 +149,27 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             Queue = queue,
             NeedsNoAck = (flags & NoAck) != 0,
             NoWait = (flags & NoWait) != 0,
+            IsExclusive = (flags & Exclusive) != 0,
+            Arguments = arguments,
         };
-        await SubscribeAsync(consumer, priority.Value, isExclusive: (flags & Exclusive) != 0);
+        await SubscribeAsync(consumer, priority.Value);
     }
 
-    private async Task SubscribeAsync(AmqpConsumer consumer, long priority, bool isExclusive)
+    private async Task SubscribeAsync(AmqpConsumer consumer, long priority)
     {
-        _consumers.Add(consumer.Tag, consumer);
+        lock (_consumers)
+        {
+            _consumers.Add(consumer.Tag, consumer);
+        }
+
         channel.Memory.Add(consumer.Bytes);
         try
         {
             Prefetch prefetch = consumer.UsePrefetchCount(PrefetchOfEach);
-            await consumer.Subscription.StartAsync(consumer.Queue, prefetch, priority, isExclusive);
+            await consumer.Subscription.StartAsync(consumer.Queue, prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck);
         }
         catch (ProblemException refused)
         {
-            _consumers.Remove(consumer.Tag);
             Forget(consumer);
             throw channel.Connection.RefusalOf(refused.Problem, $"queue '{consumer.Queue}'");
         }
@@ -146,7 +180,6 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     {
         foreach (AmqpConsumer cancelled in _consumers.Values.Where(consumer => consumer.IsCancelled).ToList())
         {
-            _consumers.Remove(cancelled.Tag);
             cancelled.Subscription.Release();
             Forget(cancelled);
         }
@@ -155,9 +188,13 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     private void Forget(AmqpConsumer consumer)
     {
         channel.Memory.FreeAfterOutbox(consumer.Bytes);
-        if (_consumers.Count < _consumers.Capacity / 8)
+        lock (_consumers)
         {
-            _consumers.TrimExcess();
+            _consumers.Remove(consumer.Tag);
+            if (_consumers.Count < _consumers.Capacity / 8)
+            {
+                _consumers.TrimExcess();
+            }
         }
     }
 
@@ -181,25 +218,27 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     /// <summary>
     /// Reads the arguments of <c>basic.consume</c>. The priority is null if <c>x-priority</c> is not an integer.
     /// </summary>
-    private (QueueName Queue, string Tag, byte Flags, long? Priority) ReadConsume(ReadOnlyMemory<byte> payload)
+    private (QueueName Queue, string Tag, byte Flags, long? Priority, FieldTable Arguments) ReadConsume(
+        ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, string tag, byte flags) = (queues.Named(reader.ShortBytes()), reader.ShortText(), reader.Octet());
         long? priority = 0;
-        foreach (Field argument in reader.Table())
+        var arguments = new FieldTable(reader.Table().Encoded.ToArray());
+        foreach (Field argument in arguments)
         {
             priority = !argument.Name.Span.SequenceEqual("x-priority"u8) ? priority : argument.ToObject() as long?;
         }
 
-        return (queue, tag, flags, priority);
+        return (queue, tag, flags, priority, arguments);
     }
 
     private async ValueTask CancelAsync(ReadOnlyMemory<byte> payload)
     {
         var reader = new ArgumentReader(payload);
         (string tag, byte flags) = (reader.ShortText(), reader.Octet());
-        if (_consumers.Remove(tag, out AmqpConsumer? consumer))
+        if (_consumers.TryGetValue(tag, out AmqpConsumer? consumer))
         {
             await consumer.Subscription.CancelAsync();
             consumer.OnCancelled();

@@ -31,6 +31,9 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     /// <summary>The open channels. Thread-safe.</summary>
     public IEnumerable<AmqpChannel> Channels => _channels.Select(open => open.Value);
 
+    /// <summary>The open channel with a number, or null. Thread-safe.</summary>
+    public AmqpChannel? Find(int number) => _channels.GetValueOrDefault((ushort)number);
+
     /// <summary>The method with which the client has ended the connection, if any.</summary>
     public AmqpMethod LastMethod { get; private set; }
 

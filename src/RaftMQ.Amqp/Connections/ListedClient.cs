@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Security;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -42,6 +43,11 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
     public IReadOnlyList<int> Channels => [.. frames.Channels.Select(channel => (int)channel.Number).Order()];
 
     public bool PublishesWithoutConfirms => connection.PublishesWithoutConfirms;
+
+    public ChannelDetails? DescribeChannel(int number) => frames.Find(number)?.Describe();
+
+    public IEnumerable<ConsumerDetails> ConsumersOf(int channel, uint fromId) =>
+        frames.Find(channel)?.DescribeConsumers(fromId) ?? [];
 
     public void Close(string reason) => connection.Close(new AmqpException(ReplyCode.ConnectionForced, reason));
 

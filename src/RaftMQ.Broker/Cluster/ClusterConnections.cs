@@ -91,7 +91,8 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
     /// <returns>False if there is no such connection or channel.</returns>
     public bool Close(ConnectionClose close)
     {
-        IListedClient? client = clients.All.FirstOrDefault(each => IdOf(each) == close.Id || SessionOf(each) == close.Id);
+        IListedClient? client = clients.Find(close.Id)
+            ?? clients.All.FirstOrDefault(each => IdOf(each) == close.Id || SessionOf(each) == close.Id);
         if (close.Channel is { } channel)
         {
             return client?.CloseChannel(channel, close.Reason) ?? false;
@@ -157,4 +158,5 @@ internal sealed record ConnectionSearch(string Text, int Limit);
 internal sealed record ConnectionPage(ConnectionReport[] Connections, int Total);
 
 /// <summary>Asks a node to close a connection or one of its channels. The client receives the reason.</summary>
+/// <param name="Id">The id of the connection, the id of its session, or its name.</param>
 internal sealed record ConnectionClose(string Id, string Reason, int? Channel = null);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using RaftMQ.Broker.History;
 using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
@@ -23,16 +24,22 @@ public sealed class PeerQuestions
     private readonly NodeMonitor _monitor;
     private readonly ClientDirectory _clients;
     private readonly NodeConnections _connections;
+    private readonly NodeClients _details;
     private Ask _ask = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
-    internal PeerQuestions(IQueueService queues, NodeMonitor monitor, ClientDirectory clients)
+    internal PeerQuestions(IQueueService queues, NodeMonitor monitor, ClientDirectory clients, Sampler history)
     {
         (_queues, _monitor, _clients) = (queues, monitor, clients);
         _connections = new NodeConnections(queues, clients, monitor.Node);
+        _details = new NodeClients(queues, clients, history, monitor.Node);
     }
 
     /// <inheritdoc cref="Node.PeerInquiries.AskAsync"/>
     public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
+
+    /// <summary>This node and all members, ordered by id.</summary>
+    internal IEnumerable<uint> Nodes =>
+        (_queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(_monitor.Node).Distinct().Order();
 
     /// <summary>Sets the function that sends questions to other nodes. Call this once the node has started.</summary>
     public void Connect(Ask ask) => (_ask, _clients.Counts.AskOtherNodes) = (ask, CountOnOthersAsync);
@@ -59,9 +66,8 @@ public sealed class PeerQuestions
     }
 
     /// <summary>Asks this node and all members in parallel. The replies are ordered by node id.</summary>
-    internal Task<(uint Node, PeerResponse Reply)[]> AskAllAsync(PeerQuestion question, TimeSpan timeout) => Task.WhenAll(
-        (_queues.Status.Membership?.Members ?? []).Select(member => member.Node.Value).Append(_monitor.Node).Distinct().Order()
-            .Select(async node => (node, await AskAsync(node, question, timeout))));
+    internal Task<(uint Node, PeerResponse Reply)[]> AskAllAsync(PeerQuestion question, TimeSpan timeout) =>
+        Task.WhenAll(Nodes.Select(async node => (node, await AskAsync(node, question, timeout))));
 
     private async Task<ClientUse> CountOnOthersAsync(ClientKey key) =>
         (await AskAllAsync(new PeerQuestion { Count = key }, _countTimeout)).Where(each => each.Node != _monitor.Node)
@@ -72,6 +78,8 @@ public sealed class PeerQuestions
         { Facts: true } => new() { Facts = _monitor.Facts() },
         { Process: true } => new() { Facts = _monitor.Facts(), Process = _monitor.MeasureProcess() },
         { Connections: { } search } => new() { Connections = await _connections.FindAsync(search) },
+        { Clients: { } page } => new() { Clients = await _details.FindAsync(page) },
+        { Totals: { } hosts } => new() { Totals = _details.Count(hosts) },
         { Count: { User: not null } key } => new() { Count = _clients.Counts.OnThisNode(key) },
         { Close: { } close } => new() { Closed = _connections.Close(close) },
         { Change: { } forwarded } when forwarded.ToChange() is { } change =>
@@ -104,6 +112,11 @@ internal sealed record PeerQuestion
 
     public ConnectionSearch? Connections { get; init; }
 
+    public ClientPageQuestion? Clients { get; init; }
+
+    /// <summary>Asks for the <see cref="ClientTotals"/> of the virtual hosts with these ids.</summary>
+    public uint[]? Totals { get; init; }
+
     /// <summary>Asks how many connections or channels a user and a virtual host have.</summary>
     public ClientKey? Count { get; init; }
 
@@ -120,6 +133,10 @@ internal sealed record PeerResponse
     public ProcessFacts? Process { get; init; }
 
     public ConnectionPage? Connections { get; init; }
+
+    public ClientPage? Clients { get; init; }
+
+    public ClientTotals? Totals { get; init; }
 
     public ClientUse? Count { get; init; }
 

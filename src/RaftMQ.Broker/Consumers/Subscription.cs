@@ -22,11 +22,15 @@ public sealed class Subscription
         _target = new Target(session, consumer);
     }
 
+    /// <summary>The id of the consumer within the run of this node.</summary>
+    public uint Id => _target.Id;
+
     /// <summary>Subscribes to a queue.</summary>
     /// <param name="priority">Consumers with a higher priority are served first.</param>
     /// <param name="isExclusive">Whether the queue may have no other consumer.</param>
+    /// <param name="autoAck">Whether the protocol accepts each message for the client.</param>
     /// <exception cref="ProblemException">The request was refused. The subscription cannot be used any more.</exception>
-    public async Task StartAsync(QueueName queue, Prefetch prefetch, long priority, bool isExclusive)
+    public async Task StartAsync(QueueName queue, Prefetch prefetch, long priority, bool isExclusive, bool autoAck = false)
     {
         while (true)
         {
@@ -36,6 +40,7 @@ public sealed class Subscription
                 User = _session.UserTag,
                 Priority = priority,
                 Exclusive = isExclusive,
+                AutoAck = autoAck,
             };
             try
             {

@@ -15,6 +15,9 @@ internal sealed class MessageTotals(IQueueService queues)
     private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
     private volatile Reading? _last;
 
+    /// <summary>The result of the last <see cref="RefreshAsync"/>.</summary>
+    public Reading? Latest => _last;
+
     /// <summary>
     /// Reads the state of this node. Returns null after a timeout. Also returns null until the node has caught up for the first
     /// time, because old messages would look like new traffic while the node replays its log.
@@ -48,8 +51,7 @@ internal sealed class MessageTotals(IQueueService queues)
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
-    public async Task RefreshAsync() =>
-        _last = await ReadAsync(state => new Reading(state.Totals(), state.Unroutable)) ?? new Reading(null, 0);
+    public async Task RefreshAsync() => _last = await ReadAsync(Reading.Of) ?? new Reading(null);
 
     /// <summary>
     /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
@@ -66,8 +68,15 @@ internal sealed class MessageTotals(IQueueService queues)
         return _last!;
     }
 
-    private sealed record Reading(MessageCounts? Totals, long Unroutable)
+    /// <param name="Totals">Null if the state could not be read.</param>
+    /// <param name="Returned">See <see cref="QueueEngine.Returned"/>.</param>
+    /// <param name="LacksMemory">Whether a virtual host gets no more memory.</param>
+    public sealed record Reading(MessageCounts? Totals, long Unroutable = 0, long Returned = 0, bool LacksMemory = false)
     {
         public long AtMs { get; } = Environment.TickCount64;
+
+        public static Reading Of(QueueEngine state) => new(
+            state.Totals(), state.Unroutable, state.Returned,
+            LimitUse.OfCluster(state).Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true }));
     }
 }

@@ -14,22 +14,27 @@ internal sealed class NodeMetrics : IDisposable
     private readonly Meter _meter;
     private readonly MessageTotals _totals;
 
-    public NodeMetrics(IQueueService queues, NodeMonitor monitor)
+    public NodeMetrics(IQueueService queues, NodeMonitor monitor, ClientDirectory clients, bool withRabbitMqNames)
     {
         _store = new MetricStore(scope: this);
         _meter = new Meter(new MeterOptions(Signals.Name) { Scope = this });
         _totals = new MessageTotals(queues);
         _totals.AddTo(_meter);
+        RabbitMq = withRabbitMqNames ? new RabbitMqMetrics(_totals, monitor, clients) : null;
         new StatusMetrics(monitor, _meter).Add();
         ReplicaCounters.Begin();
         RefusalCounters.Begin();
     }
+
+    /// <summary>The metrics with the names of RabbitMQ; null if they are off.</summary>
+    public RabbitMqMetrics? RabbitMq { get; }
 
     /// <summary>Writes all metrics except the metrics of single queues.</summary>
     public async Task WriteAsync(IBufferWriter<byte> output)
     {
         await _totals.RefreshAsync();
         _store.Write(output);
+        RabbitMq?.Write(output);
     }
 
     /// <summary>Writes the metrics of single queues.</summary>

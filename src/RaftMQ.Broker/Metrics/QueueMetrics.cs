@@ -12,14 +12,25 @@ internal static class QueueMetrics
     /// <summary>The size of one chunk of the response. The whole response may have many megabytes.</summary>
     private const int ChunkBytes = 64 * 1024;
 
-    public static async Task WriteAsync(
+    /// <summary>Writes RaftMQ's own metrics.</summary>
+    public static Task WriteAsync(
         MessageTotals source, QueueSelection selection, PipeWriter output, CancellationToken cancellation)
     {
-        (byte[] Labels, MessageCounts Counts)[] selected = await ReadAsync(source, selection);
+        IEnumerable<(string, MessageMetric)> metrics = MessageMetric.All.Select(
+            metric => (PrometheusText.NameOf($"raftmq.queue.{metric.Name}", metric.Unit, metric.IsCounter), metric));
+        return WriteAsync(source, selection, "messaging_destination_name", metrics, output, cancellation);
+    }
+
+    /// <param name="label">The label for the name of a queue.</param>
+    /// <param name="metrics">Each metric with its name in Prometheus.</param>
+    public static async Task WriteAsync(
+        MessageTotals source, QueueSelection selection, string label, IEnumerable<(string, MessageMetric)> metrics,
+        PipeWriter output, CancellationToken cancellation)
+    {
+        (byte[] Labels, MessageCounts Counts)[] selected = await ReadAsync(source, selection, label);
         var chunk = new ArrayBufferWriter<byte>();
-        foreach (MessageMetric metric in MessageMetric.All)
+        foreach ((string name, MessageMetric metric) in metrics)
         {
-            string name = PrometheusText.NameOf($"raftmq.queue.{metric.Name}", metric.Unit, metric.IsCounter);
             PrometheusText.WriteHead(chunk, name, metric.IsCounter ? "counter" : "gauge", metric.Help);
             foreach (MessageMetric.Value value in metric.Values)
             {
@@ -55,7 +66,8 @@ internal static class QueueMetrics
         return next;
     }
 
-    private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(MessageTotals source, QueueSelection selection)
+    private static async Task<(byte[] Labels, MessageCounts Counts)[]> ReadAsync(
+        MessageTotals source, QueueSelection selection, string label)
     {
         // Only copy the counts on the replica's thread. Filtering and formatting there would delay commits.
         State state = await source.ReadAsync(engine =>
@@ -69,12 +81,12 @@ internal static class QueueMetrics
         return
         [
             .. state.Queues.Where(queue => hosts.ContainsKey(queue.Name.VirtualHost) && selection.HasQueue(queue.Name))
-                .Select(queue => (LabelsOf(queue.Name, hosts[queue.Name.VirtualHost]), queue.Counts)),
+                .Select(queue => (LabelsOf(queue.Name, hosts[queue.Name.VirtualHost], label), queue.Counts)),
         ];
     }
 
-    private static byte[] LabelsOf(QueueName queue, string host) =>
-        Encoding.UTF8.GetBytes($"vhost=\"{host}\",messaging_destination_name=\"{PrometheusText.Escaped(queue.ToString())}\"}}");
+    private static byte[] LabelsOf(QueueName queue, string host, string label) =>
+        Encoding.UTF8.GetBytes($"vhost=\"{host}\",{label}=\"{PrometheusText.Escaped(queue.ToString())}\"}}");
 
     private sealed record State(List<(QueueName Name, MessageCounts Counts)> Queues, VirtualHostInfo[] Hosts);
 }

@@ -43,7 +43,7 @@ public sealed partial class BrokerSession
     /// <returns>False if the queue has no ready message.</returns>
     public async Task<bool> GetAsync(QueueName queue, bool autoAck, Action<ReceivedMessage, uint> send)
     {
-        OperationResult received = await ReceiveOneAsync(queue, autoAck ? null : new SessionWatch(this));
+        OperationResult received = await ReceiveOneAsync(queue, autoAck);
         if (received.Messages.Count == 0)
         {
             return false;
@@ -154,13 +154,14 @@ public sealed partial class BrokerSession
     /// </summary>
     private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Id, routingKey);
 
-    private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, SessionWatch? watch)
+    private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, bool autoAck)
     {
+        SessionWatch? watch = autoAck ? null : new SessionWatch(this);
         while (true)
         {
             try
             {
-                var receive = new Receive(queue, 1, 0) { Consumer = NextId(), Session = Id, User = UserTag };
+                var receive = new Receive(queue, 1, 0) { Consumer = NextId(), Session = Id, User = UserTag, AutoAck = autoAck };
                 return await ExecuteForConsumerAsync(receive, $"{queue}", watch);
             }
             catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.ConsumerExists)

@@ -117,21 +117,22 @@ public sealed partial class BrokerSession
     public async Task<QueueWithPolicies[]> ListQueuesAsync(uint? virtualHost)
     {
         Policy[] policies = [];
-        QueueInfo[] queues = await ListAsync(
+        (QueueInfo Info, QueueStatistics Statistics)[] queues = await ListAsync(
             virtualHost,
             state =>
             {
                 policies = [.. state.Policies()];
-                return state.Queues();
+                return state.Queues().Select(queue => (Info: queue, state.StatisticsOf(queue.Id)!.Value));
             },
-            queue => queue.Name.VirtualHost);
+            queue => queue.Info.Name.VirtualHost);
 
         // Join queues and policies on this thread, so that the replica's thread only copies.
         var byName = policies.ToDictionary(policy => (policy.VirtualHost, (Utf8Text?)policy.Name, policy.IsOperator));
         return Array.ConvertAll(queues, queue => new QueueWithPolicies(
-            queue,
-            byName.GetValueOrDefault((queue.Name.VirtualHost, queue.Policy, false)),
-            byName.GetValueOrDefault((queue.Name.VirtualHost, queue.OperatorPolicy, true))));
+            queue.Info,
+            byName.GetValueOrDefault((queue.Info.Name.VirtualHost, queue.Info.Policy, false)),
+            byName.GetValueOrDefault((queue.Info.Name.VirtualHost, queue.Info.OperatorPolicy, true)),
+            queue.Statistics));
     }
 
     /// <summary>The names of the queues of a virtual host, the oldest queue first.</summary>
@@ -168,7 +169,8 @@ public sealed partial class BrokerSession
     private static QueueWithPolicies WithPolicies(QueueEngine state, QueueInfo queue) => new(
         queue,
         queue.Policy is { } name ? state.FindPolicy(queue.Name.VirtualHost, name) : null,
-        queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null);
+        queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null,
+        state.StatisticsOf(queue.Id)!.Value);
 
     private async ValueTask<OperationResult> DeclareWithRetryAsync(DeclareQueue declare, Explain explain)
     {
@@ -235,8 +237,8 @@ public sealed partial class BrokerSession
 /// deleted messages, as in RabbitMQ.</param>
 public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUnused = false, bool IgnoresDelivered = false);
 
-/// <summary>A queue with the policy and the operator policy that apply to it, if any.</summary>
-public sealed record QueueWithPolicies(QueueInfo Queue, Policy? Policy, Policy? OperatorPolicy);
+/// <summary>A queue with the policy and the operator policy that apply to it, if any, and with its statistics.</summary>
+public sealed record QueueWithPolicies(QueueInfo Queue, Policy? Policy, Policy? OperatorPolicy, QueueStatistics Statistics);
 
 /// <summary>A consumer, and the id of the node that its client is connected to.</summary>
 public readonly record struct ListedConsumer(ConsumerInfo Consumer, uint Node);

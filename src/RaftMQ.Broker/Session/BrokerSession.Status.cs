@@ -5,12 +5,11 @@ using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Metrics;
 using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker;
 
-// The status of the node and the cluster. Only GetTotalsAsync is linearizable; the other methods need no leader.
+// The status of the node and the cluster. No method is linearizable, so none needs a leader.
 public sealed partial class BrokerSession
 {
     /// <summary>The state of this node. Needs the role monitor.</summary>
@@ -44,21 +43,6 @@ public sealed partial class BrokerSession
     public Task WatchAsync(string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
         _broker.Streams.WatchAsync(Caller, queue, virtualHost, send, Aborted);
 
-    /// <summary>
-    /// Counts the messages, exchanges, connections and channels of the virtual hosts that the client may see. Connections and
-    /// channels are counted on this node only.
-    /// </summary>
-    public async Task<BrokerTotals> GetTotalsAsync()
-    {
-        HashSet<uint> hosts = [.. (await ListVirtualHostsAsync()).Select(listed => listed.Host.Id)];
-        (MessageCounts messages, int exchanges) = await ScanAsync(state => (
-            state.Counts().Where(queue => hosts.Contains(queue.Name.VirtualHost))
-                .Aggregate(default(MessageCounts), (sum, queue) => sum.Plus(queue.Counts)),
-            state.Exchanges().Count(exchange => hosts.Contains(exchange.VirtualHost))));
-        IListedClient[] clients = [.. _broker.Clients.All.Where(client => hosts.Contains(client.VirtualHost.Id))];
-        return new BrokerTotals(messages, exchanges, clients.Length, clients.Sum(client => client.Channels.Count));
-    }
-
     /// <summary>All metrics except those of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
     public async Task<ReadOnlyMemory<byte>> GetMetricsAsync()
     {
@@ -75,6 +59,18 @@ public sealed partial class BrokerSession
         NodeMetrics metrics = await RequireMetricsAsync();
         await _connection.ReserveResponseAsync();
         await metrics.WriteAsync(selection, beginResponse(), Aborted);
+    }
+
+    /// <summary>Writes metrics with the names of RabbitMQ for each queue. Needs the role monitor.</summary>
+    /// <param name="isDetailed">False for RabbitMQ's <c>/metrics/per-object</c>, true for its <c>/metrics/detailed</c>.</param>
+    /// <param name="virtualHosts">The names of virtual hosts; empty for all.</param>
+    /// <param name="beginResponse">As for <see cref="WriteQueueMetricsAsync"/>.</param>
+    public async Task WriteRabbitMqMetricsAsync(bool isDetailed, string[] virtualHosts, Func<PipeWriter> beginResponse)
+    {
+        RabbitMqMetrics metrics = (await RequireMetricsAsync()).RabbitMq ?? throw new ProblemException(
+            Problem.Of(Reason.NotFound, "this node has no metrics with the names of RabbitMQ", "set metrics.rabbitmq to true"));
+        await _connection.ReserveResponseAsync();
+        await metrics.WriteQueuesAsync(isDetailed, new QueueSelection([], virtualHosts), beginResponse(), Aborted);
     }
 
     /// <summary>One page of the AMQP connections of all nodes. Needs the role monitor.</summary>
@@ -95,34 +91,6 @@ public sealed partial class BrokerSession
         return Done;
     });
 
-    /// <summary>The AMQP clients of this node, ordered by name. Needs the role monitor.</summary>
-    public async ValueTask<IReadOnlyList<IListedClient>> ListLocalClientsAsync()
-    {
-        await Caller.RequireAsync(UserRole.Monitor, Aborted);
-        return _broker.Clients.All;
-    }
-
-    /// <summary>An AMQP client of this node; null if no client has this name. Needs the role monitor.</summary>
-    public async ValueTask<IListedClient?> FindLocalClientAsync(string name)
-    {
-        await Caller.RequireAsync(UserRole.Monitor, Aborted);
-        return _broker.Clients.Find(name);
-    }
-
-    /// <summary>Closes an AMQP connection of this node. Needs the role operator.</summary>
-    /// <returns>False if no client has this name.</returns>
-    public async ValueTask<bool> CloseLocalClientAsync(string name, string reason)
-    {
-        IListedClient? client = null;
-        await AuditAsync(UserRole.Operator, () =>
-        {
-            client = _broker.Clients.Find(name);
-            client?.Close(reason);
-            return Task.FromResult(client is null ? Reason.NotFound.Token : Done);
-        });
-        return client is not null;
-    }
-
     private async ValueTask<NodeMetrics> RequireMetricsAsync()
     {
         await Caller.RequireAsync(UserRole.Monitor, Aborted);
@@ -130,6 +98,3 @@ public sealed partial class BrokerSession
             Problem.Of(Reason.NotFound, "the metrics of this node are off", "set metrics.enabled to true"));
     }
 }
-
-/// <summary>The numbers of messages, exchanges, connections and channels, summed over some virtual hosts.</summary>
-public sealed record BrokerTotals(MessageCounts Messages, int Exchanges, int Connections, int Channels);

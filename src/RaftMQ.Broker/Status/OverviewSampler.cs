@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftMQ.Broker.Cluster;
+using RaftMQ.Broker.History;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
@@ -10,7 +11,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Status;
 
 /// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
-internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor, PeerQuestions peers)
+internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor, PeerQuestions peers, Sampler history)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
@@ -24,17 +25,8 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
     private readonly Lock _gate = new();
     private Task<OverviewSample>? _latest;
 
-    /// <summary>
-    /// The time at which the latest sample read the queues. Until that read has finished, the value is the start time of the
-    /// sample.
-    /// </summary>
+    /// <summary>The start time of the latest sample.</summary>
     private long _latestTimestamp;
-
-    /// <summary>
-    /// The queues in the previous sample, for computing rates. Null after a stale sample, so that catching up does not look like
-    /// traffic.
-    /// </summary>
-    private QueueSurvey? _previous;
 
     /// <summary>A sample that is at most a second old.</summary>
     public Task<OverviewSample> GetAsync()
@@ -68,26 +60,21 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
     {
         long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         long? logTimeMs = queues.Status.LogTimeOffsetMs + Environment.TickCount64;
-        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs));
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs, history));
         (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
         ReadResult<QueueSurvey>? read = await reading;
         var cluster = new ClusterSurvey(
             monitor.Node,
             replies.Where(each => each.Reply.Facts is not null).ToDictionary(each => each.Node, each => each.Reply.Facts!));
-        var sample = new OverviewSample(timeMs, cluster, queues.Status, read?.Value, _previous, isHanging: read is null);
-        Volatile.Write(ref _latestTimestamp, read?.Value?.Timestamp ?? _latestTimestamp);
-        _previous = sample.IsStale ? null : read?.Value;
-        return sample;
+        return new OverviewSample(timeMs, cluster, queues.Status, read?.Value, isHanging: read is null);
     }
 }
 
 /// <summary>Everything that the overview shows at one moment, for all clients.</summary>
 /// <param name="timeMs">When the sample began, in milliseconds since 1970.</param>
 /// <param name="queues">Null if the queues could not be read.</param>
-/// <param name="previous">The queues of the previous sample, for rates.</param>
 /// <param name="isHanging">Whether the read of the queues has timed out. The status is then stale.</param>
-internal sealed class OverviewSample(
-    long timeMs, ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, QueueSurvey? previous, bool isHanging)
+internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeStatus status, QueueSurvey? queues, bool isHanging)
 {
     private readonly OverviewProblem? _refusal = NodeProblems.WhyRefusing(cluster.Own.Cluster, status, isHanging);
     private readonly OverviewProblem[] _ofMembers = [.. ClusterProblems.Of(cluster)];
@@ -118,7 +105,7 @@ internal sealed class OverviewSample(
             Problems = [.. problems.OfType<OverviewProblem>().OrderBy(problem => problem.Severity != OverviewProblem.Critical)],
             Nodes = seesAll ? cluster.Nodes : [],
             Totals = now?.Totals,
-            Rates = IsStale ? null : now?.RatesSince(previous?.Sum(maySee)),
+            Rates = IsStale ? null : now?.Rates,
         };
     }
 

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
+using RaftMQ.Broker.History;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
@@ -11,7 +11,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Status;
 
 /// <summary>Streams the overview to clients each second, and limits the number of streams.</summary>
-internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor, OverviewSampler sampler)
+internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor, OverviewSampler sampler, Sampler history)
 {
     private const int MaxStreams = 64;
     private const int MaxStreamsOfUser = 16;
@@ -85,7 +85,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         while ((end = WhyEnded(caller, queue)) is null)
         {
             yield return new(sample.For(caller), "overview");
-            if (queue is not null && await queue.ReadAsync(sample.IsStale) is { } counts)
+            if (queue is not null && await queue.ReadAsync(history, sample.IsStale) is { } counts)
             {
                 yield return new(counts, "queue");
             }
@@ -113,20 +113,17 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
 
     private sealed class WatchedQueue(QueueName name, string hostName, LocalReads reads)
     {
-        private Reading? _previous;
-
         public QueueName Name => name;
 
         /// <summary>Reads the counts and the rates of the queue.</summary>
         /// <returns>Null if the node cannot read its state. No event is sent then, because an event without totals means that the
         /// queue does not exist.</returns>
-        public async Task<QueueOverview?> ReadAsync(bool isStale)
+        public async Task<QueueOverview?> ReadAsync(Sampler history, bool isStale)
         {
-            ReadResult<Reading?>? read = await reads.ReadAsync(
-                engine => engine.CountsOf(name) is { } counts ? new Reading(counts, Stopwatch.GetTimestamp()) : null);
-            Reading? current = isStale ? null : read?.Value;
-            OverviewRates? rates = current?.RatesSince(_previous);
-            _previous = current;
+            ReadResult<Reading?>? read = await reads.ReadAsync(engine => engine.FindQueue(name) is { } queue
+                ? new Reading(engine.CountsOf(name)!.Value, history.View().Of(engine.StatisticsOf(queue.Id)!.Value))
+                : null);
+            OverviewRates? rates = isStale ? null : read?.Value?.Rates;
             return read?.Outcome != RequestOutcome.Replied ? null : new QueueOverview(
                 name.ToString(), hostName, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), read.Value.Value?.Totals, rates);
         }

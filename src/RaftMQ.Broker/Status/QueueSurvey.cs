@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using RaftMQ.Broker.History;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
@@ -9,19 +9,21 @@ namespace RaftMQ.Broker.Status;
 /// <param name="Hosts">The virtual hosts, by id.</param>
 /// <param name="Deleted">The counters of deleted queues, whose virtual hosts are unknown.</param>
 /// <param name="Limits">The limits that a virtual host has nearly reached.</param>
-/// <param name="Timestamp">When the queues were read, on the clock of <see cref="Stopwatch"/>.</param>
-internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, long Timestamp)
+/// <param name="History">The history at the moment when the queues were read.</param>
+internal sealed record QueueSurvey(
+    Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, HistoryView History)
 {
     /// <summary>
     /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem.
     /// </summary>
     /// <param name="logTimeMs">The current time on the clock of the log, if known. It is needed because the engine's clock stands
     /// still while the cluster is idle.</param>
-    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs)
+    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs, Sampler history)
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(
-            host => host.Id, host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id)));
+            host => host.Id,
+            host => new HostSurvey(host, DiskShare.UsedBy(queues, host.Id), HostStatistics.Of(queues, host.Id, default)));
         foreach ((QueueName name, MessageCounts counts) in queues.Counts())
         {
             HostSurvey host = hosts[name.VirtualHost];
@@ -34,8 +36,7 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
             hosts[name.VirtualHost].Stalled.Add(name, held);
         }
 
-        long timestamp = Stopwatch.GetTimestamp();
-        return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), timestamp);
+        return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), history.View());
     }
 
     /// <summary>The virtual hosts that a client may see.</summary>
@@ -45,14 +46,17 @@ internal sealed record QueueSurvey(Dictionary<uint, HostSurvey> Hosts, MessageCo
 
     /// <summary>The sums over the virtual hosts that a client may see.</summary>
     /// <inheritdoc cref="Visible"/>
-    public Reading Sum(Func<uint, bool>? maySee) =>
-        new(Visible(maySee).Aggregate(maySee is null ? Deleted : default, (sum, host) => sum.Plus(host.Counts)), Timestamp);
+    public Reading Sum(Func<uint, bool>? maySee) => new(
+        Visible(maySee).Aggregate(maySee is null ? Deleted : default, (sum, host) => sum.Plus(host.Counts)),
+        History.Of(Visible(maySee).Select(host => host.Statistics)));
 }
 
 /// <summary>The sums of one virtual host, and its queues that need attention.</summary>
-internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes)
+internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStatistics statistics)
 {
     public VirtualHostInfo Host => host;
+
+    public HostStatistics Statistics => statistics with { Messages = new(Counts.Ready, Counts.Held, Counts.Parked) };
 
     /// <inheritdoc cref="DiskShare.UsedBy"/>
     public long DiskBytes => diskBytes;
@@ -97,31 +101,18 @@ internal sealed class WorstQueues
     }
 }
 
-/// <summary>Message counts, and when they were read.</summary>
-/// <param name="Timestamp">On the clock of <see cref="Stopwatch"/>.</param>
-internal sealed record Reading(MessageCounts Counts, long Timestamp)
+/// <summary>Message counts, and their trend.</summary>
+internal sealed record Reading(MessageCounts Counts, Trend Trend)
 {
-    /// <summary>The minimum interval for a rate. A rate over a shorter interval would be too noisy.</summary>
-    private static readonly TimeSpan _shortestInterval = TimeSpan.FromSeconds(0.5);
-
-    /// <summary>The maximum interval for a rate. A rate over a longer interval would not show the current traffic.</summary>
-    private static readonly TimeSpan _longestInterval = TimeSpan.FromSeconds(10);
-
     public OverviewTotals Totals => new(
         Counts.Queues, Counts.Consumers, Counts.Ready, Counts.Held, Counts.Delayed, Counts.Parked, Counts.Bytes,
         Counts.Counters.Published, Counts.Delivered, Counts.Counters.Accepted, Counts.Counters.Expired, Counts.Counters.Dropped,
         Counts.Counters.Moved);
 
-    /// <summary>The rates since an earlier reading; null if that reading is missing, too recent or too old.</summary>
-    public OverviewRates? RatesSince(Reading? before)
-    {
-        TimeSpan time = before is null ? TimeSpan.Zero : Stopwatch.GetElapsedTime(before.Timestamp, Timestamp);
-        return before is null || time < _shortestInterval || time > _longestInterval ? null : new OverviewRates(
-            PerSecond(Counts.Counters.Published - before.Counts.Counters.Published),
-            PerSecond(Counts.Delivered - before.Counts.Delivered),
-            PerSecond(Counts.Counters.Accepted - before.Counts.Counters.Accepted));
-
-        // Never report a negative rate. A counter decreases if its queue is deleted, or if the node installs a snapshot.
-        double PerSecond(long messages) => Math.Round(Math.Max(0, messages) / time.TotalSeconds, 1);
-    }
+    /// <summary>Null if the history has no sample to compare with.</summary>
+    public OverviewRates? Rates =>
+        (Trend.RateOf(Figure.Enqueued), Trend.RateOf(Figure.Delivered), Trend.RateOf(Figure.Accepted))
+            is ({ } published, { } delivered, { } accepted)
+            ? new OverviewRates(published, delivered, accepted)
+            : null;
 }

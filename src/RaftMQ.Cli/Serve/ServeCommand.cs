@@ -128,6 +128,7 @@ internal static partial class ServeCommand
             },
             OpenId = configuration.OpenId,
             MetricsEnabled = configuration.MetricsEnabled,
+            RabbitMqMetrics = configuration.RabbitMqMetrics ?? configuration.IsContainer,
             StatusSocket = configuration.StatusSocket,
             Otlp = OtlpSettings.Read(EnvironmentOverrides.OfProcess(), configuration.MetricsEnabled),
             AllowsInsecure = configuration.AllowInsecure == true,

@@ -1,99 +1,90 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
-using RaftMQ.Broker;
+using RaftMQ.Broker.Cluster;
+using RaftMQ.Http.Management.Statistics;
 
 namespace RaftMQ.Http.Management;
 
-/// <summary>The AMQP clients of this node, and their channels.</summary>
-internal sealed class ConnectionRoutes(HttpService service)
+/// <summary>The AMQP connections, channels and consumers of all nodes.</summary>
+internal static class ConnectionRoutes
 {
-    private readonly string _node = NodeRoutes.NameOf(service.Monitor.Node);
-
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder reads = routes.MapGroup("").Requires(Requirement.Monitor);
-        reads.MapRead("/connections", async context => await ListAsync(context, await AllAsync(context)));
-        reads.MapRead("/vhosts/{vhost}/connections", async context =>
-        {
-            uint host = (await context.HostAsync()).Id;
-            await ListAsync(context, (await AllAsync(context)).Where(client => client.VirtualHost.Id == host));
-        });
-        reads.MapRead(
-            "/connections/{connection}", async context => ManagementResponse.Write(context, Describe(await FindAsync(context))));
-        reads.MapRead("/channels", async context => await ListChannelsAsync(context, await AllAsync(context)));
-        reads.MapRead(
-            "/connections/{connection}/channels", async context => await ListChannelsAsync(context, [await FindAsync(context)]));
+        reads.MapRead("/connections", ListConnectionsAsync);
+        reads.MapRead("/vhosts/{vhost}/connections", ListConnectionsAsync);
+        reads.MapRead("/connections/{connection}", GetConnectionAsync);
+        reads.MapRead("/channels", ListChannelsAsync);
+        reads.MapRead("/vhosts/{vhost}/channels", ListChannelsAsync);
+        reads.MapRead("/connections/{connection}/channels", ListChannelsAsync);
+        reads.MapRead("/channels/{channel}", GetChannelAsync);
+        routes.MapRead("/consumers", ListConsumersAsync).Requires(Requirement.User);
+        routes.MapRead("/consumers/{vhost}", ListConsumersAsync).Requires(Requirement.SeesVirtualHost);
         routes.MapDelete("/connections/{connection}", CloseAsync).Requires(Requirement.Operator);
     }
 
-    private static ValueTask<IReadOnlyList<IListedClient>> AllAsync(HttpContext context) =>
-        context.Session().ListLocalClientsAsync();
+    /// <summary>The clients of the virtual host or the connection in the path; all clients if the path has neither.</summary>
+    private static async Task<ClientList> FindAsync(HttpContext context, ClientDepth depth)
+    {
+        string? name = context.Request.RouteValues.ContainsKey("connection") ? context.RouteText("connection") : null;
+        ClientList found = await context.Session().ListClientsAsync(new ClientQuery(depth)
+        {
+            VirtualHosts = context.HasHost() ? [(await context.HostAsync()).Id] : null,
+            Connection = name,
+        });
+        return name is null ? found
+            : found.Connections.Count > 0 ? found with { Warnings = [] }
+            : throw NotFound($"no connection '{name}'", found);
+    }
 
-    private static async Task<IListedClient> FindAsync(HttpContext context) =>
-        await context.Session().FindLocalClientAsync(context.RouteText("connection")) ?? throw NotFound(context);
+    private static Broker.ProblemException NotFound(string what, ClientList found) =>
+        ManagementPaths.NotFound(string.Join("; ", [what, .. found.Warnings]));
+
+    private static async Task ListConnectionsAsync(HttpContext context) => await ManagementResponse.SendAsync(
+        context, ClientJson.ConnectionsOf(context, await FindAsync(context, ClientDepth.Connections)), each => each.Name,
+        ClientJson.Of);
+
+    private static async Task GetConnectionAsync(HttpContext context) =>
+        Write(context, ClientJson.Of((await FindAsync(context, ClientDepth.Connections)).Connections[0]));
+
+    private static async Task ListChannelsAsync(HttpContext context) => await ManagementResponse.SendAsync(
+        context, ClientJson.ChannelsOf(context, await FindAsync(context, ClientDepth.Channels)), each => each.Name,
+        ClientJson.Of);
+
+    /// <summary>The name of a channel is the name of its connection, followed by its number in parentheses.</summary>
+    private static async Task GetChannelAsync(HttpContext context)
+    {
+        string name = context.RouteText("channel");
+        int open = name.LastIndexOf(" (", StringComparison.Ordinal);
+        ClientList found = open >= 0 && name.EndsWith(')')
+            && int.TryParse(name.AsSpan()[(open + 2)..^1], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            ? await context.Session().ListClientsAsync(new(ClientDepth.Consumers) { Connection = name[..open], Channel = number })
+            : new([], []);
+        if (ClientJson.ChannelsOf(context, found).ToArray() is not [var first, ..] parts)
+        {
+            throw NotFound($"no channel '{name}'", found);
+        }
+
+        JsonObject json = ClientJson.Of(first);
+        json["consumer_details"] = new JsonArray([.. parts.SelectMany(part => part.Consumers).Select(ClientJson.Of)]);
+        Write(context, json);
+    }
+
+    private static async Task ListConsumersAsync(HttpContext context)
+    {
+        ClientList found =
+            await context.Session().ListConsumerDetailsAsync(context.HasHost() ? (await context.HostAsync()).Id : null);
+        await ManagementResponse.SendAsync(
+            context, ClientJson.ConsumersOf(context, found), each => each.Consumer.Tag, ClientJson.Of);
+    }
 
     private static async Task CloseAsync(HttpContext context)
     {
         string reason = $"{context.Request.Headers["X-Reason"]}" is { Length: > 0 } sent ? sent : "Closed via management plugin";
-        if (!await context.Session().CloseLocalClientAsync(context.RouteText("connection"), reason))
-        {
-            throw NotFound(context);
-        }
-
+        await context.Session().CloseClientAsync(context.RouteText("connection"), reason);
         ManagementResponse.Done(context);
     }
 
-    private static ProblemException NotFound(HttpContext context) =>
-        ManagementPaths.NotFound($"no connection '{context.RouteText("connection")}' on this node");
-
-    private Task ListAsync(HttpContext context, IEnumerable<IListedClient> clients) =>
-        ManagementResponse.SendAsync(context, clients, client => client.Name, Describe);
-
-    private Task ListChannelsAsync(HttpContext context, IEnumerable<IListedClient> clients) => ManagementResponse.SendAsync(
-        context,
-        clients.SelectMany(client => client.Channels.Select(number => (client, number))),
-        channel => $"{channel.client.Name} ({channel.number})",
-        channel => Describe(channel.client, channel.number));
-
-    private JsonObject Describe(IListedClient client)
-    {
-        JsonObject properties = FieldJson.ToNode(client.Properties);
-        return new JsonObject
-        {
-            ["name"] = client.Name,
-            ["user_provided_name"] = properties["connection_name"]?.DeepClone(),
-            ["node"] = _node,
-            ["vhost"] = client.VirtualHost.Name.ToString(),
-            ["user"] = client.Caller.Login.User,
-            ["auth_mechanism"] = client.Mechanism,
-            ["protocol"] = "AMQP 0-9-1",
-            ["type"] = "network",
-            ["state"] = "running",
-            ["ssl"] = client.IsEncrypted,
-            ["host"] = client.Local.Address.ToString(),
-            ["port"] = client.Local.Port,
-            ["peer_host"] = client.Remote.Address.ToString(),
-            ["peer_port"] = client.Remote.Port,
-            ["connected_at"] = client.ConnectedAt.ToUnixTimeMilliseconds(),
-            ["timeout"] = client.HeartbeatSeconds,
-            ["frame_max"] = client.MaxFrameBytes,
-            ["channels"] = client.Channels.Count,
-            ["client_properties"] = properties,
-        };
-    }
-
-    private JsonObject Describe(IListedClient client, int number) => new()
-    {
-        ["name"] = $"{client.Name} ({number})",
-        ["number"] = number,
-        ["node"] = _node,
-        ["vhost"] = client.VirtualHost.Name.ToString(),
-        ["user"] = client.Caller.Login.User,
-        ["state"] = "running",
-        ["connection_details"] = new JsonObject
-        {
-            ["name"] = client.Name,
-            ["peer_host"] = client.Remote.Address.ToString(),
-            ["peer_port"] = client.Remote.Port,
-        },
-    };
+    private static void Write(HttpContext context, JsonObject json) =>
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(json));
 }

@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Http.Management.Statistics;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
@@ -30,14 +32,17 @@ internal sealed class ExchangeRoutes(HttpService service)
     private async Task ListAsync(HttpContext context)
     {
         var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
-        ExchangeInfo[] found = await context.Session().ListExchangesAsync(context.HasHost() ? hosts.Keys.Single() : null);
+        uint? only = context.HasHost() ? hosts.Keys.Single() : null;
+        ExchangeInfo[] found = await context.Session().ListExchangesAsync(only);
+        Func<JsonObject, ExchangeInfo, JsonObject> addStatistics =
+            await StatisticsJson.ReadExchangesAsync(context, session => session.ListExchangeStatisticsAsync(only));
         IEnumerable<ExchangeInfo> all = found.Where(exchange => hosts.ContainsKey(exchange.VirtualHost));
         await ManagementResponse.SendAsync(
             context,
             all.Concat(hosts.Keys.Select(Default)).OrderBy(exchange => hosts[exchange.VirtualHost], StringComparer.Ordinal)
                 .ThenBy(exchange => exchange.Name.ToString(), StringComparer.Ordinal),
             exchange => exchange.Name.ToString(),
-            exchange => QueueJson.Of(exchange, hosts[exchange.VirtualHost]));
+            exchange => addStatistics(QueueJson.Of(exchange, hosts[exchange.VirtualHost]), exchange));
     }
 
     private async Task GetAsync(HttpContext context)
@@ -47,7 +52,10 @@ internal sealed class ExchangeRoutes(HttpService service)
         ExchangeInfo info = name.IsEmpty ? Default(host.Id)
             : await context.Session().FindExchangeAsync(host.Id, name)
                 ?? throw ManagementPaths.NotFound($"no exchange '{name}'");
-        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(QueueJson.Of(info, host.Name.ToString())));
+        Func<JsonObject, ExchangeInfo, JsonObject> addStatistics = await StatisticsJson.ReadExchangesAsync(
+            context, async session => await session.FindExchangeStatisticsAsync(host.Id, name) is { } found ? [found] : []);
+        JsonObject described = addStatistics(QueueJson.Of(info, host.Name.ToString()), info);
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
     private async Task PutAsync(HttpContext context)

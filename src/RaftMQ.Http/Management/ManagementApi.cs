@@ -29,7 +29,8 @@ internal static class ManagementApi
         new BindingRoutes(service).Map(api);
         new PolicyRoutes(service, isOperator: false).Map(api);
         new PolicyRoutes(service, isOperator: true).Map(api);
-        new ConnectionRoutes(service).Map(api);
+        ConnectionRoutes.Map(api);
+        Metrics.MetricsEndpoint.MapOfRabbitMq(routes);
         new DefinitionRoutes(service).Map(api);
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Management.Statistics;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
@@ -9,12 +10,12 @@ namespace RaftMQ.Http.Management;
 /// <summary>The cluster and its nodes.</summary>
 internal sealed class NodeRoutes(HttpService service)
 {
-    /// <summary>The version of RabbitMQ that this API imitates. Clients choose their features by the version.</summary>
-    public const string RabbitMqVersion = "4.0.0";
+    /// <inheritdoc cref="RabbitMqNames.Version"/>
+    public const string RabbitMqVersion = RabbitMqNames.Version;
 
     private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic", "x-delayed-message"];
 
-    public static string NameOf(uint node) => $"raftmq@{node}";
+    public static string NameOf(uint node) => RabbitMqNames.OfNode(node);
 
     /// <summary>RabbitMQ's name for the protocol of a port.</summary>
     public static string ProtocolOf(OpenPort port) => port.Use switch
@@ -48,8 +49,7 @@ internal sealed class NodeRoutes(HttpService service)
 
     private async Task OverviewAsync(HttpContext context)
     {
-        (MessageCounts counts, int exchanges, int connections, int channels) = await context.Session().GetTotalsAsync();
-        ManagementResponse.Write(context, new JsonObject
+        var overview = new JsonObject
         {
             ["management_version"] = RabbitMqVersion,
             ["rabbitmq_version"] = RabbitMqVersion,
@@ -58,36 +58,15 @@ internal sealed class NodeRoutes(HttpService service)
             ["erlang_version"] = "",
             ["cluster_name"] = ClusterName(),
             ["node"] = NameOf(service.Monitor.Node),
-            ["rates_mode"] = "none",
-            ["disable_stats"] = false,
-            ["enable_queue_totals"] = false,
             ["exchange_types"] = new JsonArray(
             [
                 .. _exchangeTypes.Select(name =>
                     new JsonObject { ["name"] = name, ["description"] = $"AMQP {name} exchange", ["enabled"] = true }),
             ]),
-            ["message_stats"] = new JsonObject
-            {
-                ["publish"] = counts.Counters.Published,
-                ["ack"] = counts.Counters.Accepted,
-            },
-            ["queue_totals"] = new JsonObject
-            {
-                ["messages"] = counts.Ready + counts.Held,
-                ["messages_ready"] = counts.Ready,
-                ["messages_unacknowledged"] = counts.Held,
-            },
-            ["object_totals"] = new JsonObject
-            {
-                ["channels"] = channels,
-                ["connections"] = connections,
-                ["consumers"] = counts.Consumers,
-                ["exchanges"] = exchanges + 1,
-                ["queues"] = counts.Queues,
-            },
             ["listeners"] = await ListenersAsync(context),
             ["contexts"] = new JsonArray(),
-        });
+        };
+        ManagementResponse.Write(context, await StatisticsJson.AddOverviewAsync(context, overview));
     }
 
     /// <summary>Accepts only the name that the cluster has, so that a tool can write back what it has read.</summary>

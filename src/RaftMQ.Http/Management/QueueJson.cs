@@ -10,13 +10,11 @@ internal static class QueueJson
     /// <summary>The name of the default exchange in paths.</summary>
     public const string DefaultExchange = "amq.default";
 
-    /// <summary>Returns a queue with its message counts in RabbitMQ's JSON format.</summary>
+    /// <summary>Returns a queue without its statistics in RabbitMQ's JSON format.</summary>
     /// <param name="node">The name of this node.</param>
     /// <param name="policies">The queue's policy and operator policy.</param>
-    public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies)
-    {
-        long ready = queue.Ready + queue.Isolated;
-        return new JsonObject
+    public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies) =>
+        new()
         {
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
@@ -32,20 +30,7 @@ internal static class QueueJson
             ["effective_policy_definition"] =
                 FieldJson.ToNode(EffectiveSettings.DefinitionOf(policies.Policy, policies.Operator)),
             ["delivery_limit"] = queue.Settings.MaxFailures - 1,
-            ["consumers"] = queue.Subscribed,
-            ["messages"] = ready + queue.Held + queue.Parked,
-            ["messages_ready"] = ready,
-            ["messages_unacknowledged"] = queue.Held,
-            ["messages_delayed"] = queue.Delayed,
-            ["messages_parked"] = queue.Parked,
-            ["message_bytes"] = queue.Bytes,
-            ["message_stats"] = new JsonObject
-            {
-                ["publish"] = queue.Counters.Published,
-                ["ack"] = queue.Counters.Accepted,
-            },
         };
-    }
 
     /// <summary>Returns an exchange in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(ExchangeInfo exchange, string host) => new()

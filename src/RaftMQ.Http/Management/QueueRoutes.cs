@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Broker.History;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Management.Statistics;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -40,22 +42,30 @@ internal sealed class QueueRoutes(HttpService service)
 
     private async Task ListAsync(HttpContext context)
     {
-        IEnumerable<(QueueWithPolicies Item, string Host)> all =
-            await context.ListByHostAsync(context.Session().ListQueuesAsync, each => each.Queue.Name.VirtualHost);
+        var query = StatisticsQuery.Read(context);
+        (IEnumerable<(QueueWithPolicies Item, string Host)> all, HistoryView history) = await context.Session().WithHistoryAsync(
+            session => context.ListByHostAsync(session.ListQueuesAsync, each => each.Queue.Name.VirtualHost));
+        query.RequireFewSamples(all.Count());
         await ManagementResponse.SendAsync(
             context,
             all.OrderBy(each => each.Host, StringComparer.Ordinal)
                 .ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
             each => $"{each.Item.Queue.Name}",
-            each => Describe(each.Item, each.Host));
+            each => StatisticsJson.AddQueue(Describe(each.Item, each.Host), each.Item, history, query));
     }
 
     private async Task GetAsync(HttpContext context)
     {
         QueueName name = await context.QueueAsync();
-        QueueWithPolicies queue =
-            await context.Session().FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'");
-        JsonObject described = Describe(queue, context.RouteText("vhost"));
+        var query = StatisticsQuery.Read(context);
+        (QueueWithPolicies queue, HistoryView history) = await context.Session().WithHistoryAsync(async session =>
+            await session.FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
+        JsonObject described = StatisticsJson.AddQueue(Describe(queue, context.RouteText("vhost")), queue, history, query);
+        if (!query.IsDisabled)
+        {
+            await StatisticsJson.AddQueueDetailsAsync(context, described, queue.Queue);
+        }
+
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Management.Statistics;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
@@ -80,11 +81,20 @@ internal sealed class VirtualHostRoutes(HttpService service)
         [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType),
     };
 
-    private async Task ListAsync(HttpContext context) =>
-        await ManagementResponse.SendAsync(context, await context.HostsAsync(), host => host.Name.ToString(), Describe);
+    private async Task ListAsync(HttpContext context)
+    {
+        VirtualHostInfo[] hosts = await context.HostsAsync();
+        Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, null);
+        await ManagementResponse.SendAsync(
+            context, hosts, host => host.Name.ToString(), host => addStatistics(Describe(host), host.Id));
+    }
 
-    private async Task GetAsync(HttpContext context) =>
-        ManagementResponse.Write(context, Describe(await context.HostAsync()));
+    private async Task GetAsync(HttpContext context)
+    {
+        VirtualHostInfo host = await context.HostAsync();
+        Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, host.Id);
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(addStatistics(Describe(host), host.Id)));
+    }
 
     private async Task PutAsync(HttpContext context)
     {

@@ -17,6 +17,14 @@ internal static class MetricsEndpoint
     public static void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", GetMetricsAsync).AndHead().WithTags("Node")
         .Requires(Requirement.Monitor with { NeedsNoLeader = true }).Produces<string>(contentType: "text/plain");
 
+    /// <summary>Maps the paths of RabbitMQ's Prometheus plugin.</summary>
+    public static void MapOfRabbitMq(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder metrics = routes.MapGroup("/metrics").Requires(Requirement.Monitor with { NeedsNoLeader = true });
+        metrics.MapRead("/per-object", context => WriteForRabbitMqAsync(context, isDetailed: false));
+        metrics.MapRead("/detailed", context => WriteForRabbitMqAsync(context, isDetailed: true));
+    }
+
     /// <summary>Get the metrics for Prometheus.</summary>
     /// <remarks>Without parameters: the node, and the totals of all queues. With a parameter: only the selected queues.</remarks>
     /// <param name="queue">Up to 100 names of queues. A name that ends with * is a prefix.</param>
@@ -24,7 +32,7 @@ internal static class MetricsEndpoint
     internal static async Task GetMetricsAsync(HttpContext context, BrokerSession session, string[]? queue, string[]? vhost)
     {
         HttpResponse response = context.Response;
-        RequireKnown(context.Request.Query);
+        RequireKnown(context.Request.Query, "queue", "vhost");
         response.ContentType = PrometheusType;
         response.Headers.CacheControl = "no-store";
         if (context.Request.Query.Count > 0)
@@ -38,14 +46,27 @@ internal static class MetricsEndpoint
         await response.BodyWriter.WriteAsync(text, context.RequestAborted);
     }
 
-    private static void RequireKnown(IQueryCollection query)
+    /// <summary>The response has all gauges of the queues, whichever families the parameter <c>family</c> names.</summary>
+    private static Task WriteForRabbitMqAsync(HttpContext context, bool isDetailed)
+    {
+        RequireKnown(context.Request.Query, "family", "vhost");
+        return context.Session().WriteRabbitMqMetricsAsync(isDetailed, [.. context.Request.Query["vhost"].OfType<string>()], () =>
+        {
+            context.Response.ContentType = PrometheusType;
+            context.Response.Headers.CacheControl = "no-store";
+            return context.Response.BodyWriter;
+        });
+    }
+
+    private static void RequireKnown(IQueryCollection query, params string[] known)
     {
         foreach ((string name, StringValues values) in query)
         {
-            if (name is not ("queue" or "vhost"))
+            if (!known.Contains(name))
             {
                 throw FieldRule.Refused(
-                    name, Reason.UnknownField, $"there is no parameter \"{name}\"", "the parameters are queue, vhost");
+                    name, Reason.UnknownField, $"there is no parameter \"{name}\"",
+                    $"the parameters are {string.Join(", ", known)}");
             }
 
             if (values.Count > MaxValues)

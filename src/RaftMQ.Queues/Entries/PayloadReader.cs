@@ -53,6 +53,14 @@ internal ref struct PayloadReader
         return value == 1;
     }
 
+    /// <summary>Reads two flags from one byte.</summary>
+    public (bool First, bool Second) Flags()
+    {
+        byte value = Byte();
+        Require(value <= 3);
+        return ((value & 1) != 0, (value & 2) != 0);
+    }
+
     /// <summary>Reads a number from 0 to <paramref name="max"/>.</summary>
     public long Number(long max)
     {

@@ -37,6 +37,9 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);
 
+    /// <summary>Writes two flags into one byte.</summary>
+    public void Flags(bool first, bool second) => Byte((byte)((first ? 1 : 0) | (second ? 2 : 0)));
+
     /// <summary>Writes a number that is not negative.</summary>
     public void Number(long value)
     {

@@ -32,6 +32,9 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
     /// </summary>
     public uint Consumer { get; init; }
 
+    /// <summary>As <see cref="Subscribe.AutoAck"/>, for the <see cref="Consumer"/> of this request.</summary>
+    public bool AutoAck { get; init; }
+
     /// <summary>The id of the receiving session within the sender's run; 0 for none.</summary>
     public uint Session { get; init; }
 
@@ -64,7 +67,7 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
         writer.Number(MaxMessages);
         writer.Number(MaxBytes);
         writer.Number(LeaseMs);
-        writer.Flag(RemoveAtDeadline);
+        writer.Flags(RemoveAtDeadline, AutoAck);
         writer.Number(Consumer);
         writer.Number(Session);
         if (Consumer != 0)
@@ -80,7 +83,12 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
         {
             MaxBytes = reader.Number(long.MaxValue),
             LeaseMs = reader.Number(EngineLimits.MaxDelayMs),
-            RemoveAtDeadline = reader.Flag(),
+        };
+        (bool removeAtDeadline, bool autoAck) = reader.Flags();
+        receive = receive with
+        {
+            RemoveAtDeadline = removeAtDeadline,
+            AutoAck = autoAck,
             Consumer = reader.SmallNumber(),
             Session = reader.SmallNumber(),
         };

@@ -26,6 +26,11 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     public bool Exclusive { get; init; }
 
     /// <summary>
+    /// Whether the node accepts each message for the client, because the client does not acknowledge. Only statistics use this.
+    /// </summary>
+    public bool AutoAck { get; init; }
+
+    /// <summary>
     /// The user who owns the consumer, as a tag from <see cref="Users.User.TagOf"/>; 0 for none. The consumer counts towards this
     /// user's share of the consumer limit.
     /// </summary>
@@ -56,7 +61,7 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         writer.Number(Prefetch);
         writer.Byte((byte)Mode);
         writer.SignedNumber(Priority);
-        writer.Flag(Exclusive);
+        writer.Flags(Exclusive, AutoAck);
         writer.UInt64(User);
     }
 
@@ -67,10 +72,9 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
         {
             Mode = (PrefetchMode)reader.Number((long)PrefetchMode.Metered),
             Priority = reader.SignedNumber(),
-            Exclusive = reader.Flag(),
-            User = reader.UInt64(),
         };
+        (bool isExclusive, bool autoAck) = reader.Flags();
         reader.Require(subscribe.Consumer != 0);
-        return subscribe;
+        return subscribe with { Exclusive = isExclusive, AutoAck = autoAck, User = reader.UInt64() };
     }
 }

@@ -20,6 +20,7 @@ internal sealed class Arrivals(RequestScope scope)
     public void Add(Queue queue, Message message, Origin? origin, ulong holder = 0, long untilMs = 0)
     {
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
+        queue.Host.Counters.Enqueued++;
         scope.Messages++;
         scope.Work += Work.Copy;
         scope.Change(queue);

@@ -87,7 +87,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             queue.Consumers.Update(consumer);
         }
 
-        queue.Delivered++;
+        queue.Count(CountersOf(message, consumer));
         scope.Results.Add(new Delivery(holder, queue.Id, stored.Position, message)
         {
             Origin = queue.Messages.OriginOf(stored.Position, message),
@@ -226,6 +226,19 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         queue.Counters = counters;
         queue.Messages.Forget(position, message);
+    }
+
+    /// <summary>The counters for one delivery. The consumer of a receive request is cancelled from the beginning.</summary>
+    private static DeliveryCounters CountersOf(in Message message, Consumer? consumer)
+    {
+        DeliveryCounters none = new() { Redelivered = message.IsRedelivered ? 1 : 0 };
+        return (IsPushed: consumer is { IsCancelled: false }, consumer?.AutoAck ?? message.IsRemovedAtDeadline) switch
+        {
+            (true, false) => none with { Pushed = 1 },
+            (true, true) => none with { PushedAutoAck = 1 },
+            (false, false) => none with { Pulled = 1 },
+            (false, true) => none with { PulledAutoAck = 1 },
+        };
     }
 
     private void GiveUpNow(Queue queue, ulong position, in Message message, bool isDiscarded, ReadOnlyMemory<byte>? properties)

@@ -26,6 +26,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
     private long _delayMs;
 
+    /// <summary>The exchange that the current message was published to; null for the default exchange.</summary>
+    private Exchange? _exchange;
+
     /// <summary>Set if the message is a direct reply: the message goes to a client instead of a queue.</summary>
     private DirectReply? _reply;
 
@@ -61,6 +64,12 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             scope.Work += state.VirtualHosts.All.Count;
             state.VirtualHosts.Set(host.Info with { Epoch = host.Info.Epoch + 1 });
             return refused with { NextEpoch = host.Info.Epoch };
+        }
+
+        if (refused.Refusal == Refusal.NoRoute)
+        {
+            CountPublish(publish).Counters.Returned++;
+            state.Returned++;
         }
 
         return refused.Refusal != Refusal.None ? refused : Store(publish);
@@ -111,7 +120,8 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return tooMuch;
         }
 
-        ExchangeSettings? settings = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!.Settings;
+        _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
+        ExchangeSettings? settings = _exchange?.Settings;
         _delayMs = !publish.IsDelayByExchange || settings is { IsDelayed: true } ? publish.DelayMs : 0;
         if (settings is { IsInternal: true })
         {
@@ -136,6 +146,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     public RequestResult Store(in Publish publish)
     {
         var id = new MessageId(state.LastIndex, (uint)publish.Content.Offset);
+        VirtualHostState host = CountPublish(publish);
         if (_reply is { } reply)
         {
             scope.Results.Add(reply);
@@ -145,6 +156,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         if (_targets.Count == 0)
         {
             state.Unroutable += _first is null ? 1 : 0;
+            host.Counters.Dropped += _first is null ? 1 : 0;
             MessageId firstId = _first?.ToPublished().Id ?? id;
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
@@ -168,6 +180,23 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
+    }
+
+    /// <summary>Counts the planned message in the statistics of its exchange and its virtual host.</summary>
+    private VirtualHostState CountPublish(in Publish publish)
+    {
+        VirtualHostState host = state.VirtualHosts.Find(publish.VirtualHost)!;
+        host.Counters.Published++;
+        if (_exchange is null)
+        {
+            host.DefaultExchange = host.DefaultExchange.PlusOne(_targets.Count);
+        }
+        else
+        {
+            _exchange.Counters = _exchange.Counters.PlusOne(_targets.Count);
+        }
+
+        return host;
     }
 
     /// <summary>Removes the full queues from the plan, except queues that dead-letter a refused message.</summary>

@@ -29,6 +29,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             state.Queues.NextId = queue.Id + 1;
             scope.Work += state.Policies.Apply(queue);
             state.Queues.Add(queue);
+            queue.Host.Counters.QueuesCreated++;
         }
 
         if (queue is { HadConsumer: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })

@@ -26,7 +26,8 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
 
         QueueCounters counters = queue.Counters;
         state.Deleted = state.Deleted.Plus(counters with { Purged = counters.Purged + queue.Messages.Count });
-        state.DeliveredByDeleted += queue.Delivered;
+        state.DeliveredByDeleted += queue.Deliveries.Total;
+        queue.Host.Counters.QueuesDeleted++;
         if (queue.Messages.Shared == 0)
         {
             queue.Messages.Clear();

@@ -102,6 +102,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             isExclusive: false)
         {
             User = receive.User,
+            AutoAck = receive.AutoAck,
             Rank = (ushort)(queue.Settings.Type == QueueType.Quorum ? Subscribe.MaxPrefetch : 0),
             IsCancelled = true,
         };

@@ -74,8 +74,23 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         }
     }
 
+    /// <summary>Counts an accepted message in the statistics. The message must still have its holder.</summary>
+    private void CountAccepted(Queue queue, in StoredMessage stored)
+    {
+        queue.Host.Counters.Accepted++;
+        if (state.Consumers.Find(stored.Holder)?.AutoAck ?? stored.Message.IsRemovedAtDeadline)
+        {
+            queue.Count(new DeliveryCounters { AutoAccepted = 1 });
+        }
+    }
+
     private void End(Queue queue, in StoredMessage stored, in Settle settle)
     {
+        if (settle.Outcome == SettleOutcome.Accept)
+        {
+            CountAccepted(queue, stored);
+        }
+
         moves.Detach(queue, stored);
         ulong position = stored.Position;
         Message returned = stored.Message.Returned(settle.Outcome == SettleOutcome.Unseen

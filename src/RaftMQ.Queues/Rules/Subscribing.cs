@@ -24,6 +24,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             subscribe.Exclusive && queue.Settings.Type != QueueType.Quorum)
         {
             User = subscribe.User,
+            AutoAck = subscribe.AutoAck,
             Prefetch = subscribe.Prefetch,
             IsMetered = IsMetered(queue, subscribe.Mode),
             Turn = ++queue.LastTurn,

@@ -50,6 +50,9 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsMetered { get; set; }
 
+    /// <inheritdoc cref="Operations.Subscribe.AutoAck"/>
+    public bool AutoAck { get; init; }
+
     public bool IsCancelled { get; set; }
 
     public ConsumerEnding Ending { get; set; }

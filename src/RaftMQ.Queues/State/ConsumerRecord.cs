@@ -10,7 +10,7 @@ namespace RaftMQ.Queues.State;
 /// <param name="User">The tag of the user.</param>
 /// <param name="Turn">The place in the round robin.</param>
 /// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled and metered, 2 for the
-/// ending.</param>
+/// ending, and 1 for automatic acknowledgement.</param>
 /// <param name="Queue">The id of the queue. The field has 64 bits so that the struct has no padding bytes, which would be
 /// hashed.</param>
 internal readonly record struct ConsumerRecord(
@@ -21,6 +21,7 @@ internal readonly record struct ConsumerRecord(
     private const int CancelledShift = 33;
     private const int MeteredShift = 34;
     private const int EndingShift = 35;
+    private const int AutoAckShift = 37;
 
     public uint Bytes => 0;
 
@@ -35,7 +36,8 @@ internal readonly record struct ConsumerRecord(
             | ((consumer.IsExclusive ? 1UL : 0) << ExclusiveShift)
             | ((consumer.IsCancelled ? 1UL : 0) << CancelledShift)
             | ((consumer.IsMetered ? 1UL : 0) << MeteredShift)
-            | ((ulong)consumer.Ending << EndingShift),
+            | ((ulong)consumer.Ending << EndingShift)
+            | ((consumer.AutoAck ? 1UL : 0) << AutoAckShift),
         consumer.Queue);
 
     public Consumer Restore(ulong id) => new(id, Session, Since, (uint)Queue, Priority, ((Bits >> ExclusiveShift) & 1) != 0)
@@ -46,6 +48,7 @@ internal readonly record struct ConsumerRecord(
         Rank = (ushort)(Bits >> RankShift),
         IsCancelled = ((Bits >> CancelledShift) & 1) != 0,
         IsMetered = ((Bits >> MeteredShift) & 1) != 0,
-        Ending = (ConsumerEnding)(Bits >> EndingShift),
+        Ending = (ConsumerEnding)((Bits >> EndingShift) & 3),
+        AutoAck = ((Bits >> AutoAckShift) & 1) != 0,
     };
 }

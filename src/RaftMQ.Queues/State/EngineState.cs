@@ -45,11 +45,14 @@ internal sealed class EngineState
     /// <summary>The sum of the counters of all deleted queues.</summary>
     public QueueCounters Deleted { get; set; }
 
-    /// <summary>The sum of <see cref="Queue.Delivered"/> of all deleted queues. Not replicated.</summary>
+    /// <summary>The deliveries of all deleted queues. Not replicated.</summary>
     public long DeliveredByDeleted { get; set; }
 
     /// <inheritdoc cref="QueueEngine.Unroutable"/>
     public long Unroutable { get; set; }
+
+    /// <inheritdoc cref="QueueEngine.Returned"/>
+    public long Returned { get; set; }
 
     public QueueTable Queues { get; }
 

@@ -43,6 +43,9 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// </summary>
     public bool IsDeleted { get; set; }
 
+    /// <summary>Not replicated.</summary>
+    public ExchangeCounters Counters { get; set; }
+
     /// <summary>The <see cref="Footprint"/> of the exchange.</summary>
     public int MemoryBytes => MemoryBytesOf(name, settings);
 
@@ -73,4 +76,10 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     }
 
     public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name };
+}
+
+/// <summary>The messages that clients have published to an exchange, and the copies of these messages in queues.</summary>
+internal readonly record struct ExchangeCounters(long Published, long Enqueued)
+{
+    public ExchangeCounters PlusOne(int queues) => new(Published + 1, Enqueued + queues);
 }

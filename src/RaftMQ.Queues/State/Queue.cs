@@ -104,8 +104,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public QueueCounters Counters { get; set; }
 
-    /// <inheritdoc cref="MessageCounts.Delivered"/>
-    public long Delivered { get; set; }
+    /// <summary>Not replicated.</summary>
+    public DeliveryCounters Deliveries { get; private set; }
 
     public QueueMessages Messages { get; } = new(memory, host, id);
 
@@ -286,8 +286,29 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
-        Delivered = Delivered,
+        Delivered = Deliveries.Total,
         Counters = Counters,
+    };
+
+    /// <summary>Adds to the delivery counters of the queue and of its virtual host.</summary>
+    public void Count(in DeliveryCounters more)
+    {
+        Deliveries = Deliveries.Plus(more);
+        Host.Counters.Deliveries = Host.Counters.Deliveries.Plus(more);
+    }
+
+    public QueueStatistics ToStatistics(ulong countedSince) => new(id, Host.Id, countedSince)
+    {
+        Messages = new(Messages.Ready + Messages.Isolated, Messages.Held, Messages.Parked),
+        BodyBytes = new(
+            Messages.BodyBytesOf(0) + Messages.BodyBytesOf(Holder.Isolated), Messages.HeldBodyBytes,
+            Messages.BodyBytesOf(Holder.Parked)),
+        Enqueued = Counters.Published,
+        Accepted = Counters.Accepted,
+        Deliveries = Deliveries,
+        MemoryBytes = QueueTable.MemoryBytesOf(name, Declaration) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
+        UsedAtMs = UsedAtMs,
+        HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 
     public QueueInfo ToInfo() => new(id, name, Settings, owner, NextSequence, Consumers.Count)

@@ -79,6 +79,12 @@ internal sealed class QueueMessages
     /// <summary>The bytes of the <see cref="Waiting"/> messages.</summary>
     public long WaitingBytes => _ready.Bytes + _waitingHeldBytes;
 
+    /// <summary>The total body size of the messages that clients hold, in bytes.</summary>
+    public long HeldBodyBytes { get; private set; }
+
+    /// <summary>The <see cref="Footprint"/> of all messages, without their origins.</summary>
+    public long MemoryBytes => BytesOf(_counted);
+
     /// <summary>How many messages have a shared body.</summary>
     public long Shared { get; private set; }
 
@@ -110,6 +116,10 @@ internal sealed class QueueMessages
         {
             CountHeldByQueue(holder, message, 1);
         }
+        else
+        {
+            HeldBodyBytes += message.BodyLength;
+        }
     }
 
     public void Remove(in StoredMessage stored)
@@ -131,6 +141,10 @@ internal sealed class QueueMessages
         if (Holder.IsQueue(stored.Holder))
         {
             CountHeldByQueue(stored.Holder, stored.Message, -1);
+        }
+        else
+        {
+            HeldBodyBytes -= stored.Message.BodyLength;
         }
     }
 
@@ -174,7 +188,7 @@ internal sealed class QueueMessages
         _origins.Clear();
         Array.Clear(_heldByQueue);
         Array.Clear(_bodyBytes);
-        (_waitingHeldBytes, _counted) = (0, 0);
+        (_waitingHeldBytes, _counted, HeldBodyBytes) = (0, 0, 0);
     }
 
     /// <summary>Moves the deadline of a held message. The message must already have a deadline.</summary>

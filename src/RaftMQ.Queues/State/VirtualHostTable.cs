@@ -102,6 +102,7 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 {
     private readonly long[] _used = new long[usedByCluster.Length];
     private readonly Dictionary<ulong, int> _consumersByUser = [];
+    private HostCounters _counters;
 
     public VirtualHostInfo Info { get; set; } = info;
 
@@ -109,6 +110,12 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 
     /// <summary>The id of the queue that <see cref="Operations.AdvanceTime"/> served last in this virtual host.</summary>
     public uint ServedLast { get; set; }
+
+    /// <summary>Not replicated.</summary>
+    public ref HostCounters Counters => ref _counters;
+
+    /// <summary>The <see cref="Exchange.Counters"/> of the default exchange.</summary>
+    public ExchangeCounters DefaultExchange { get; set; }
 
     /// <summary>Pairs of due time and queue id, for the queues of this virtual host; derived.</summary>
     public PairSet? Due { get; set; }

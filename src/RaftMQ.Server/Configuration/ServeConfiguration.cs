@@ -95,6 +95,9 @@ internal sealed record ServeConfiguration
     /// <summary>Whether the node records metrics.</summary>
     public bool MetricsEnabled { get; init; } = true;
 
+    /// <summary>Whether the node also offers metrics with the names of RabbitMQ; null means only in a container.</summary>
+    public bool? RabbitMqMetrics { get; init; }
+
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
 

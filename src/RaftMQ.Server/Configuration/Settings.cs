@@ -57,6 +57,7 @@ internal static class Settings
         new SwitchSetting("repair.automatic", (c, v) => c with { Node = c.Node with { AutomaticRepair = v } }),
         OfNode("repair.scrubPauseMs", 0, Week, n => n.ScrubPauseMs, (n, v) => n with { ScrubPauseMs = (int)v }),
         new SwitchSetting("metrics.enabled", (c, v) => c with { MetricsEnabled = v }),
+        new SwitchSetting("metrics.rabbitmq", (c, v) => c with { RabbitMqMetrics = v }),
         new TextSetting("statusSocket", (c, v) => c with { StatusSocket = NotEmpty(v) }),
     ];
 

@@ -69,6 +69,9 @@ internal sealed record NodePlan
 
     public bool MetricsEnabled { get; init; } = true;
 
+    /// <summary>Whether the node also offers metrics with the names of RabbitMQ.</summary>
+    public bool RabbitMqMetrics { get; init; }
+
     /// <summary>The path of the Unix socket for health commands; null for none.</summary>
     public string? StatusSocket { get; init; }
 

@@ -70,7 +70,8 @@ internal static partial class NodeProcess
         broker.Monitor.MaxOpenFiles = OpenFileLimit.OfProcess();
         var service = new HttpService(broker, connections) { Scheme = plan.Scheme };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
-        using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics() : null;
+        using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics(plan.RabbitMqMetrics) : null;
+        using IDisposable history = broker.StartHistory();
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(

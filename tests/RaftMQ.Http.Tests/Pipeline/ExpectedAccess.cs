@@ -38,6 +38,7 @@ internal static class ExpectedAccess
             GET /api/feature-flags
             GET /api/vhosts
             GET /api/queues
+            GET /api/consumers
             GET /api/exchanges
             GET /api/bindings
             GET /api/policies
@@ -98,6 +99,7 @@ internal static class ExpectedAccess
             GET /api/vhost-limits/{vhost}
             GET /v1/vhosts/{vhost}/limits
             GET /api/queues/{vhost}
+            GET /api/consumers/{vhost}
             GET /api/queues/{vhost}/{queue}
             GET /api/queues/{vhost}/{queue}/bindings
             GET /api/exchanges/{vhost}
@@ -163,6 +165,10 @@ internal static class ExpectedAccess
             GET /api/user-limits/{user}
             GET /v1/users/{user}/limits
             GET /api/channels
+            GET /api/channels/{channel}
+            GET /api/vhosts/{vhost}/channels
+            GET /metrics/per-object
+            GET /metrics/detailed
             """),
         ($"operator {Admins}", """
             PATCH /v1/cluster/limits | {"maxQueues": 77}

@@ -16,6 +16,7 @@ public sealed class EventStreamTests
         await service.Put("/v1/queues/jobs");
         using EventReader events = await service.Listen("?queue=jobs");
         (await events.NextAsync("queue")).GetProperty("rates").ValueKind.ShouldBe(JsonValueKind.Null);
+        using IDisposable history = service.Broker.StartHistory();
 
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
 
@@ -26,7 +27,7 @@ public sealed class EventStreamTests
         RateOf(await events.NextAsync("overview", data => RateOf(data, "delivered") > 0), "accepted").ShouldBe(0);
         string receipt = JsonElement.Parse(received.Body).GetProperty("messages")[0].GetProperty("receipt").GetRawText();
         await service.Post("/v1/queues/jobs/settle", $$"""{"outcome":"accept","receipts":[{{receipt}}]}""");
-        RateOf(await events.NextAsync("overview", data => RateOf(data, "accepted") > 0), "delivered").ShouldBe(0);
+        RateOf(await events.NextAsync("overview", data => RateOf(data, "accepted") > 0), "delivered").ShouldBeInRange(0.1, 2);
         await service.Delete("/v1/queues/jobs");
         await events.NextAsync("queue", queue => queue.GetProperty("totals").ValueKind == JsonValueKind.Null);
         service.Connections.BeginDraining();

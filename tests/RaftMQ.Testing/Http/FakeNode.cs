@@ -204,6 +204,15 @@ internal sealed class FakeNode : IQueueService
         }
     }
 
+    /// <inheritdoc cref="MemoryQueues.InstallSnapshot"/>
+    public void InstallSnapshot()
+    {
+        lock (_gate)
+        {
+            Queues.InstallSnapshot();
+        }
+    }
+
     /// <summary>Lets log time pass.</summary>
     public void Advance(long milliseconds)
     {

@@ -14,11 +14,11 @@ namespace RaftMQ.Testing.Http;
 /// </summary>
 internal sealed class MemoryQueues
 {
-    private readonly QueueEngine _engine = new();
     private readonly EngineResults _results = new();
     private readonly BatchWriter _writer = new();
     private readonly Dictionary<ulong, byte[]> _log = [];
     private readonly uint _run;
+    private QueueEngine _engine = new();
     private long _nowMs = 1_000_000;
     private ulong _batches;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -41,6 +41,13 @@ internal sealed class MemoryQueues
 
     /// <summary>Reads the engine.</summary>
     public TValue Read<TValue>(Func<QueueEngine, TValue> read) => read(_engine);
+
+    /// <summary>Replaces the engine by one that is restored from its snapshot.</summary>
+    public void InstallSnapshot()
+    {
+        using EngineSnapshot snapshot = _engine.Capture();
+        _engine = QueueEngine.Restore(snapshot.Encode(10_000), _engine.StateHash);
+    }
 
     /// <summary>Advances time, and executes everything that is due.</summary>
     public void Advance(long milliseconds)

@@ -73,7 +73,7 @@ internal sealed class Service : IAsyncDisposable
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             connections, app => HttpApi.Use(app, api, NullLogger.Instance),
             NullLoggerFactory.Instance);
-        return new Service(node, connections, listener, api.Access.StartMetrics()) { Api = api };
+        return new Service(node, connections, listener, api.Access.StartMetrics(withRabbitMqNames: true)) { Api = api };
     }
 
     /// <summary>Logs in with each request from now on, for example with "guest:guest".</summary>

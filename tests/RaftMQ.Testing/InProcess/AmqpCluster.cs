@@ -54,7 +54,7 @@ public sealed class AmqpCluster : IAsyncDisposable
 
     public static async Task<AmqpCluster> StartAsync(
         int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null,
-        AccessOptions? access = null)
+        AccessOptions? access = null, Func<uint, IQueueService, MessageBroker>? broker = null)
     {
         // Some tests send messages that are larger than the usual entries of a test cluster.
         configure ??= options => options;
@@ -63,7 +63,7 @@ public sealed class AmqpCluster : IAsyncDisposable
         await cluster._nodes.StartAllAsync();
         foreach (uint id in cluster._nodes.Ids)
         {
-            await cluster.ListenAsync(id, limits ?? (options => options), access ?? new() { PasswordIterations = 1 });
+            await cluster.ListenAsync(id, limits ?? (options => options), access ?? new() { PasswordIterations = 1 }, broker);
         }
 
         return cluster;
@@ -131,10 +131,11 @@ public sealed class AmqpCluster : IAsyncDisposable
         await _nodes.DisposeAsync();
     }
 
-    private async Task ListenAsync(uint id, Func<AmqpOptions, AmqpOptions> limits, AccessOptions access)
+    private async Task ListenAsync(
+        uint id, Func<AmqpOptions, AmqpOptions> limits, AccessOptions access, Func<uint, IQueueService, MessageBroker>? broker)
     {
         Queues = new NodeQueues(_nodes[id]);
-        Broker = new MessageBroker(Queues, access, NullLogger.Instance) { Clients = Clients };
+        Broker = broker?.Invoke(id, Queues) ?? new MessageBroker(Queues, access, NullLogger.Instance) { Clients = Clients };
         var handler = new AmqpHandler(Broker, limits(new AmqpOptions { NodeName = $"{new NodeId(id)}" }), Logs);
         _handlers.Add(id, handler);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();

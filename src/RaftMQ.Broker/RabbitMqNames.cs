@@ -1,0 +1,11 @@
+namespace RaftMQ.Broker;
+
+/// <summary>How a node presents itself to the tools of RabbitMQ, in the management API and in metrics.</summary>
+public static class RabbitMqNames
+{
+    /// <summary>The version of RabbitMQ whose API a node imitates. Clients choose their features by the version.</summary>
+    public const string Version = "4.0.0";
+
+    /// <summary>The name of the node with this id.</summary>
+    public static string OfNode(uint node) => $"raftmq@{node}";
+}

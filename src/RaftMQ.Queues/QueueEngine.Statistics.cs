@@ -1,0 +1,58 @@
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues;
+
+// Reads for statistics. The types are in Statistics.cs.
+public sealed partial class QueueEngine
+{
+    /// <summary>
+    /// The log index after which the counters that are not replicated began at 0: the index of the snapshot that this engine was
+    /// restored from, or 0. Two readings of such a counter can be compared only if this value is the same.
+    /// </summary>
+    public ulong CountedSince { get; private set; }
+
+    /// <summary>How many publishes reached no queue and went back to their publishers. Not replicated.</summary>
+    public long Returned => _state.Returned;
+
+    /// <summary>The statistics of the queue with this id, or null if the queue does not exist.</summary>
+    public QueueStatistics? StatisticsOf(uint queue) => _state.Queues.Find(queue)?.ToStatistics(CountedSince);
+
+    /// <summary>
+    /// The statistics of the queues that exist now. Entries may be applied between the steps of the enumeration, so a caller can
+    /// spread its work. A queue that is deleted before its step is left out.
+    /// </summary>
+    public IEnumerable<QueueStatistics> StatisticsOfQueues()
+    {
+        (Queue[] queues, ulong since) = (_state.Queues.InOrder.ToArray(), CountedSince);
+        return queues.Where(queue => !queue.IsDeleted).Select(queue => queue.ToStatistics(since));
+    }
+
+    /// <summary>The statistics of an exchange, or null if the exchange does not exist.</summary>
+    /// <param name="virtualHost">The id of the virtual host.</param>
+    /// <param name="exchange">Empty for the default exchange.</param>
+    public ExchangeStatistics? StatisticsOf(uint virtualHost, Utf8Text exchange) => exchange.IsEmpty
+        ? _state.VirtualHosts.Find(virtualHost) is { } host ? StatisticsOfDefault(host) : null
+        : _state.Topology.Find(virtualHost, exchange) is { } found ? StatisticsOf(found) : null;
+
+    /// <summary>The statistics of all exchanges that clients have published to. Apply no entry while you enumerate.</summary>
+    public IEnumerable<ExchangeStatistics> StatisticsOfExchanges() =>
+        _state.VirtualHosts.States.Where(host => host.DefaultExchange.Published > 0).Select(StatisticsOfDefault).Concat(
+            _state.Topology.Exchanges.Where(exchange => exchange is { IsDeleted: false, Counters.Published: > 0 })
+                .Select(StatisticsOf));
+
+    /// <summary>The counters of a virtual host; all 0 if there is no such virtual host.</summary>
+    public HostCounters CountersOf(uint virtualHost) => _state.VirtualHosts.Find(virtualHost)?.Counters ?? default;
+
+    /// <summary>
+    /// The id of the only consumer that a queue serves, or 0 if no consumer is subscribed. Null unless the queue has a single
+    /// active consumer.
+    /// </summary>
+    public ulong? ActiveConsumerOf(QueueName name) =>
+        _state.Queues.Find(name) is { Settings.SingleActiveConsumer: true } queue ? queue.Active?.Id ?? 0 : null;
+
+    private ExchangeStatistics StatisticsOf(Exchange exchange) => new(
+        exchange.Id, exchange.VirtualHost, exchange.Name, exchange.Counters.Published, exchange.Counters.Enqueued, CountedSince);
+
+    private ExchangeStatistics StatisticsOfDefault(VirtualHostState host) =>
+        new(0, host.Id, default, host.DefaultExchange.Published, host.DefaultExchange.Enqueued, CountedSince);
+}

@@ -1,0 +1,104 @@
+namespace RaftMQ.Queues;
+
+// The counters in this file are not in snapshots or in the state hash, and no rule reads them. They count the whole cluster, but
+// only from QueueEngine.CountedSince. So their values may differ between nodes, but they grow equally on all nodes.
+
+/// <summary>Counts the deliveries of a queue or a virtual host.</summary>
+/// <param name="Pushed">Deliveries to subscribed consumers that acknowledge.</param>
+/// <param name="PushedAutoAck">Deliveries to subscribed consumers that do not acknowledge.</param>
+/// <param name="Pulled">Deliveries to receive requests whose clients acknowledge.</param>
+/// <param name="PulledAutoAck">Deliveries to receive requests whose clients do not acknowledge.</param>
+/// <param name="Redelivered">Deliveries of any kind that had the redelivered flag.</param>
+/// <param name="AutoAccepted">Messages that a node accepted for a client that does not acknowledge.</param>
+public readonly record struct DeliveryCounters(
+    long Pushed, long PushedAutoAck, long Pulled, long PulledAutoAck, long Redelivered, long AutoAccepted)
+{
+    /// <summary>All deliveries.</summary>
+    public long Total => Pushed + PushedAutoAck + Pulled + PulledAutoAck;
+
+    internal DeliveryCounters Plus(in DeliveryCounters other) => new(
+        Pushed + other.Pushed, PushedAutoAck + other.PushedAutoAck, Pulled + other.Pulled, PulledAutoAck + other.PulledAutoAck,
+        Redelivered + other.Redelivered, AutoAccepted + other.AutoAccepted);
+}
+
+/// <summary>The counters and sizes of a queue at one moment.</summary>
+/// <param name="Id">The id of the queue.</param>
+/// <param name="VirtualHost">The id of its virtual host.</param>
+/// <param name="CountedSince">See <see cref="QueueEngine.CountedSince"/>.</param>
+public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong CountedSince)
+{
+    /// <summary>The numbers of messages.</summary>
+    public Depth Messages { get; init; }
+
+    /// <summary>The sizes of the message bodies, in bytes.</summary>
+    public Depth BodyBytes { get; init; }
+
+    /// <summary>See <see cref="QueueCounters.Published"/>. This counter is replicated.</summary>
+    public long Enqueued { get; init; }
+
+    /// <summary>See <see cref="QueueCounters.Accepted"/>. This counter is replicated.</summary>
+    public long Accepted { get; init; }
+
+    /// <summary>The deliveries, by their kind.</summary>
+    public DeliveryCounters Deliveries { get; init; }
+
+    /// <summary>The accounted memory of the queue with its messages and consumers, in bytes. Bodies are on disk.</summary>
+    public long MemoryBytes { get; init; }
+
+    /// <summary>The log time of the last declaration or receive request, in milliseconds.</summary>
+    public long UsedAtMs { get; init; }
+
+    /// <summary>Whether a consumer would get a new message at once.</summary>
+    public bool HasFreeConsumer { get; init; }
+}
+
+/// <summary>An amount for each state of messages, without the delayed messages.</summary>
+/// <param name="Ready">The amount for messages that can be received, including isolated messages.</param>
+/// <param name="Held">The amount for messages that a client holds.</param>
+/// <param name="Parked">The amount for messages that wait for a redrive.</param>
+public readonly record struct Depth(long Ready, long Held, long Parked)
+{
+    /// <summary>The sum of the three states.</summary>
+    public long Total => Ready + Held + Parked;
+
+    /// <summary>The sum for each state.</summary>
+    public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked);
+}
+
+/// <summary>The counters of an exchange that clients have published to.</summary>
+/// <param name="Id">The id of the exchange; 0 for a default exchange.</param>
+/// <param name="VirtualHost">The id of its virtual host.</param>
+/// <param name="Name">Empty for a default exchange.</param>
+/// <param name="Published">Messages that clients have published to the exchange.</param>
+/// <param name="Enqueued">Copies of these messages in queues.</param>
+/// <param name="CountedSince">See <see cref="QueueEngine.CountedSince"/>.</param>
+public readonly record struct ExchangeStatistics(
+    uint Id, uint VirtualHost, Utf8Text Name, long Published, long Enqueued, ulong CountedSince);
+
+/// <summary>The counters of a virtual host. They include its deleted queues, so they never decrease.</summary>
+public record struct HostCounters
+{
+    /// <summary>Messages that clients have published, each once. Unroutable messages count; refused messages do not.</summary>
+    public long Published { get; internal set; }
+
+    /// <summary>Messages that entered a queue. A message counts once for each of its queues.</summary>
+    public long Enqueued { get; internal set; }
+
+    /// <summary>Messages that matched no queue and were dropped.</summary>
+    public long Dropped { get; internal set; }
+
+    /// <summary>Messages that matched no queue and went back to their publisher.</summary>
+    public long Returned { get; internal set; }
+
+    /// <summary>Messages that a consumer accepted.</summary>
+    public long Accepted { get; internal set; }
+
+    /// <summary>The deliveries, by their kind.</summary>
+    public DeliveryCounters Deliveries { get; internal set; }
+
+    /// <summary>Queues that were created.</summary>
+    public long QueuesCreated { get; internal set; }
+
+    /// <summary>Queues that were deleted.</summary>
+    public long QueuesDeleted { get; internal set; }
+}
