@@ -21,7 +21,8 @@ public sealed partial class MessageBroker
     public string Version { get; init; } = "0.0.0";
 
     /// <summary>The node's own status, for the reports that need no login.</summary>
-    public NodeMonitor Monitor => EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version));
+    public NodeMonitor Monitor =>
+        EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version) { Setup = Setup });
 
     /// <summary>Queries the other nodes, and responds to their queries.</summary>
     public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients, History));

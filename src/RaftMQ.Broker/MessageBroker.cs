@@ -14,6 +14,7 @@ namespace RaftMQ.Broker;
 public sealed partial class MessageBroker
 {
     private readonly Logins _logins;
+    private readonly FirstAccounts _firstAccounts;
     private readonly WeakHashes _weakHashes;
 
     /// <summary>Creates the broker of a node. The node may start later.</summary>
@@ -23,9 +24,10 @@ public sealed partial class MessageBroker
     {
         (Node, Options, Clock) = (node, options, clock ?? TimeProvider.System);
         Audit = new AuditLog(auditLog, node, Clock);
-        Accounts = new KnownAccounts(node, options.AdminPasswordHash, Audit);
-        QueueIds = new QueueIds(Accounts);
         Passwords = new Passwords(options.PasswordIterations);
+        _firstAccounts = new FirstAccounts(node, options, Passwords, Audit);
+        Accounts = new KnownAccounts(node, _firstAccounts);
+        QueueIds = new QueueIds(Accounts);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
         _weakHashes = new WeakHashes(this);
@@ -80,6 +82,11 @@ public sealed partial class MessageBroker
     /// <exception cref="ProblemException">The login is refused, or cannot be verified now.</exception>
     public async ValueTask<BrokerSession> LogInAsync(Credentials credentials, IClientConnection connection)
     {
+        if (!Setup.IsCompleted)
+        {
+            await WaitForSetupAsync(credentials, connection.Aborted);
+        }
+
         try
         {
             Login login = await _logins.VerifyAsync(credentials, connection.Aborted);

@@ -19,6 +19,15 @@ public sealed record AccessOptions
     /// </summary>
     public string? AdminPasswordHash { get; init; }
 
+    /// <summary>The user that is created if the cluster has never had a user; null for none.</summary>
+    public FirstUser? FirstUser { get; init; }
+
+    /// <summary>The virtual host that is created if the cluster has never had a user; null for the default one.</summary>
+    public string? FirstVirtualHost { get; init; }
+
+    /// <summary>The stored users that may log in only from this machine.</summary>
+    public IReadOnlyList<string> LoopbackUsers { get; init; } = [];
+
     /// <summary>
     /// A function that verifies a JWT of an OpenID Connect provider, and returns null for an invalid JWT. The property is null if
     /// no provider is configured.

@@ -1,6 +1,5 @@
 using RaftMQ.Node;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
 
@@ -10,9 +9,7 @@ namespace RaftMQ.Broker.Security;
 /// This node's copy of the users. If the copy permits a request, the node asks no other node. If the copy would refuse a request,
 /// the node first reads the users from the cluster. So a new permission works at once on all nodes.
 /// </summary>
-/// <param name="adminPasswordHash">See <see cref="AccessOptions.AdminPasswordHash"/>.</param>
-/// <param name="audit">Records the creation of the first administrator.</param>
-internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordHash, AuditLog audit)
+internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
 {
     /// <summary>
     /// How long a node trusts its state after the node was last caught up with the leader. A node that is cut off, or replays its
@@ -43,23 +40,13 @@ internal sealed class KnownAccounts(IQueueService queues, string? adminPasswordH
     /// <summary>Whether the node knows a leader, which a linearizable read needs.</summary>
     public bool HasLeader => queues.Status.Leader is not null;
 
-    /// <summary>Reads the accounts from the cluster. Creates the first administrator if the cluster has never had one.</summary>
+    /// <summary>Reads the accounts from the cluster. Creates the <see cref="FirstAccounts"/> if they are missing.</summary>
     /// <exception cref="ProblemException">The cluster is unavailable.</exception>
     public async ValueTask<Accounts> ReadAsync(CancellationToken cancellation)
     {
         Accounts accounts = await ReadAsync(state => state.Accounts, cancellation);
-        if (adminPasswordHash is not null && !accounts.HasHadFirstAdmin)
+        if (await first.CreateAsync(accounts, cancellation))
         {
-            var admin = new SetUser(User.FirstAdmin, UserCondition.IfFirstAdmin)
-            {
-                Role = UserRole.Admin,
-                PasswordHash = adminPasswordHash,
-            };
-            if ((await queues.SubmitAsync(QueueRequest.Of(admin), cancellation)).Reply.Declared.IsNew)
-            {
-                audit.RecordFirstAdmin();
-            }
-
             accounts = await ReadAsync(state => state.Accounts, cancellation);
         }
 

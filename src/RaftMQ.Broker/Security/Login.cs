@@ -60,4 +60,7 @@ public enum LoginMethod
 
     /// <summary>With the certificate of a node.</summary>
     NodeCertificate,
+
+    /// <summary>As the node itself, which imports definitions at its start.</summary>
+    Startup,
 }

@@ -47,6 +47,11 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             GuestAccess.Off => "this node has no user guest",
             _ => null,
         };
+        if (options.LoopbackUsers.Contains(user) && (shown.NamesForeignHost || !IPAddress.IsLoopback(shown.Address)))
+        {
+            refusal ??= $"the user {user} can log in from this machine only (security.loopbackUsers)";
+        }
+
         if (refusal is not null)
         {
             throw Refused(refusal);

@@ -29,6 +29,12 @@ public static class UserRules
     /// <summary>The names of the roles, indexed by their enum values.</summary>
     public static IReadOnlyList<string> RoleNames { get; } = ["none", "monitor", "operator", "admin"];
 
+    /// <summary>RabbitMQ's tags for the roles, indexed by their enum values.</summary>
+    public static IReadOnlyList<string> RoleTags { get; } = ["management", "monitoring", "operator", Administrator];
+
+    /// <summary>The role that a tag of RabbitMQ gives.</summary>
+    public static UserRole RoleOfTag(string tag) => (UserRole)RoleTags.Index().FirstOrDefault(each => each.Item == tag).Index;
+
     /// <summary>The name of a role.</summary>
     public static string NameOf(UserRole role) => RoleNames[(int)role];
 

@@ -44,6 +44,9 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
 
     internal string Version => version;
 
+    /// <summary>See <see cref="MessageBroker.Setup"/>.</summary>
+    internal Task Setup { get; init; } = Task.CompletedTask;
+
     internal NodeStatus Status => queues.Status;
 
     /// <summary>The number of open AMQP connections.</summary>
@@ -58,7 +61,8 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>Why clients should not be sent to this node; null if the node is ready.</summary>
     public Problem? WhyNotReady() =>
-        NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested, Environment.TickCount64);
+        NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested, Environment.TickCount64)
+        ?? (Setup.IsCompleted ? null : new Problem(Reason.NotReady, "it creates its first user or imports its definitions"));
 
     /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
     public IEnumerable<OpenPort> OpenPorts() =>

@@ -9,7 +9,7 @@ namespace RaftMQ.Cli.Dev;
 /// </summary>
 internal sealed class ChildProcess : IDisposable
 {
-    private const string OverridePrefix = "RAFTMQ_";
+    private static readonly string[] OverridePrefixes = ["RAFTMQ_", "RABBITMQ_"];
 
     private readonly Process _process;
     private readonly long _started = Stopwatch.GetTimestamp();
@@ -41,10 +41,9 @@ internal sealed class ChildProcess : IDisposable
             start.ArgumentList.Add(argument);
         }
 
-        // Remove the RAFTMQ_ variables. They override the configuration file, so all nodes would get the same id and folder.
-        foreach (string name
-            in start.Environment.Keys.Where(name => name.StartsWith(OverridePrefix, StringComparison.OrdinalIgnoreCase))
-            .ToArray())
+        // Remove the variables that a node reads. With them, all nodes would get the same id and folder, or have no guest.
+        foreach (string name in start.Environment.Keys
+            .Where(name => OverridePrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))).ToArray())
         {
             start.Environment.Remove(name);
         }

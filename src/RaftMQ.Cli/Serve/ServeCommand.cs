@@ -1,5 +1,4 @@
 using System.CommandLine;
-using RaftMQ.Broker.Security;
 using RaftMQ.Cli.Dev;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
@@ -120,12 +119,9 @@ internal static partial class ServeCommand
             Listeners = listen.Listeners,
             MaxConnectionsPerAddress = configuration.MaxConnectionsPerAddress,
             Balancers = configuration.Balancers,
-
-            // With TLS the guest is off by default, because a proxy on the same machine would make every client a guest.
-            Access = configuration.Access with
-            {
-                Guest = configuration.Guest ?? (configuration.TlsFolder is null ? GuestAccess.Loopback : GuestAccess.Off),
-            },
+            Access = configuration.Access,
+            FirstAccountSources = configuration.FirstAccountSources,
+            Definitions = configuration.Definitions,
             OpenId = configuration.OpenId,
             MetricsEnabled = configuration.MetricsEnabled,
             RabbitMqMetrics = configuration.RabbitMqMetrics ?? configuration.IsContainer,

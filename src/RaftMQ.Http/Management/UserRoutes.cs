@@ -22,9 +22,6 @@ internal sealed class UserRoutes(HttpService service)
     private const string HashField = "password_hash";
     private const string AlgorithmField = "hashing_algorithm";
 
-    /// <summary>The tag of each role, indexed by the role's enum value.</summary>
-    private static readonly string[] _tags = ["management", "monitoring", "operator", UserRules.Administrator];
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/whoami", context =>
@@ -59,7 +56,7 @@ internal sealed class UserRoutes(HttpService service)
 
         var changes = new UserChanges
         {
-            Role = tags?.Select(RoleOf).DefaultIfEmpty().Max(),
+            Role = tags?.Select(UserRules.RoleOfTag).DefaultIfEmpty().Max(),
             Tags = tags is null || fields.Flag(IsNative) ? null : JoinTags(tags),
             Password = hash is null or "" ? password : null,
             PasswordHash = hash,
@@ -142,7 +139,7 @@ internal sealed class UserRoutes(HttpService service)
             yield return "no password matches the password_hash, as in RabbitMQ: its length or its hashing_algorithm is wrong";
         }
 
-        if (tags.Except([.. _tags, UserRules.Impersonator, UserRules.Policymaker]).ToArray() is [_, ..] idle)
+        if (tags.Except([.. UserRules.RoleTags, UserRules.Impersonator, UserRules.Policymaker]).ToArray() is [_, ..] idle)
         {
             yield return $"these tags have no effect: {string.Join(", ", idle)}";
         }
@@ -211,9 +208,6 @@ internal sealed class UserRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    /// <summary>Returns the role for a tag. Tags without a matching role, such as policymaker, give no role.</summary>
-    private static UserRole RoleOf(string tag) => (UserRole)Math.Max(0, Array.IndexOf(_tags, tag));
-
     /// <summary>
     /// Describes a user with the tags that a client has stored. If the role was changed through <c>/v1</c> after the tags were
     /// stored, the tag of the new role replaces the tags of the old role.
@@ -221,8 +215,8 @@ internal sealed class UserRoutes(HttpService service)
     private static JsonObject Describe(string name, UserRole role, string? written)
     {
         string[] tags = written?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
-        bool isCurrent = written is not null && tags.Select(RoleOf).DefaultIfEmpty().Max() == role;
-        tags = isCurrent ? tags : [_tags[(int)role], .. tags.Except(_tags)];
+        bool isCurrent = written is not null && tags.Select(UserRules.RoleOfTag).DefaultIfEmpty().Max() == role;
+        tags = isCurrent ? tags : [UserRules.RoleTags[(int)role], .. tags.Except(UserRules.RoleTags)];
         return new() { ["name"] = name, ["tags"] = new JsonArray([.. tags.Select(tag => (JsonNode)tag)]) };
     }
 }

@@ -77,7 +77,7 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     }
 
     static SetUser IOperation<SetUser>.Read(ref PayloadReader reader) =>
-        new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfSamePassword))
+        new(reader.String(), (UserCondition)reader.Number((byte)UserCondition.IfFirstUser))
         {
             Role = reader.Flag() ? (UserRole)reader.Number((byte)UserRole.Admin) : null,
             PasswordHash = reader.Flag() ? reader.String() : null,

@@ -19,6 +19,7 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             UserCondition.IfNew when former is not null => Refusal.UserExists,
             UserCondition.IfExists when former is null => Refusal.NoSuchUser,
             UserCondition.IfFirstAdmin when Accounts.HasHadFirstAdmin => Refusal.UserExists,
+            UserCondition.IfFirstUser when Accounts.Version > 0 => Refusal.UserExists,
             UserCondition.IfSamePassword when former?.PasswordVersion != set.PasswordVersion => Refusal.NoSuchUser,
             _ => Refusal.None,
         };

@@ -21,4 +21,7 @@ public enum UserCondition : byte
     /// If the user's password still has the <see cref="SetUser.PasswordVersion"/>. The new hash must be of the same password.
     /// </summary>
     IfSamePassword = 4,
+
+    /// <summary>If there has never been a user.</summary>
+    IfFirstUser = 5,
 }

@@ -10,6 +10,10 @@ internal static class LoginSettings
     public static IEnumerable<Setting> All { get; } =
     [
         new TextSetting("security.guest", (c, v) => c with { Guest = GuestOf(v) }),
+        new TextSetting("security.loopbackUsers", (c, v) => c with
+        {
+            LoopbackUsers = v == Settings.Off ? [] : NotEmpty(v).Split(',', StringSplitOptions.TrimEntries),
+        }),
         Limit("maxFailedLogins", a => a.MaxFailedLogins, (a, v) => a with { MaxFailedLogins = v }),
         Limit("maxFailedLoginsPerAddress", a => a.MaxFailedLoginsPerAddress, (a, v) => a with { MaxFailedLoginsPerAddress = v }),
         Limit("maxFailedLoginsPerUser", a => a.MaxFailedLoginsPerUser, (a, v) => a with { MaxFailedLoginsPerUser = v }),

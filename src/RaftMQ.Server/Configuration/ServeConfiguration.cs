@@ -71,7 +71,18 @@ internal sealed record ServeConfiguration
     /// <summary>The addresses from which the guest may log in; null for the default.</summary>
     public GuestAccess? Guest { get; init; }
 
-    /// <summary>The limits of logins.</summary>
+    /// <summary>The users that may log in only from this machine; null for the default.</summary>
+    public IReadOnlyList<string>? LoopbackUsers { get; init; }
+
+    /// <summary>Whether the node creates guest/guest in a new cluster, unless variables or definitions name a user.</summary>
+    public bool CreatesGuest => IsContainer && TlsFolder is null && Guest is null or GuestAccess.Stored;
+
+    /// <summary>The names of RabbitMQ's variables and keys that describe the first user and the first virtual host.</summary>
+    public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
+
+    public StartDefinitions Definitions { get; init; } = new();
+
+    /// <summary>The limits of logins, and the first user.</summary>
     public AccessOptions Access { get; init; } = new();
 
     public OpenIdSettings OpenId { get; init; } = new();

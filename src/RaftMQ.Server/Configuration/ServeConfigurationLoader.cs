@@ -1,5 +1,9 @@
 using System.Text.Json;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Pipeline;
+using RaftMQ.Queues.Users;
+using RaftMQ.Server.Configuration.RabbitMq;
 
 namespace RaftMQ.Server.Configuration;
 
@@ -21,28 +25,57 @@ internal static class ServeConfigurationLoader
 
     /// <summary>Reads and checks a configuration.</summary>
     /// <param name="path">The file; null for none.</param>
-    /// <param name="environment">The environment variables. Only those that start with <c>RAFTMQ_</c> count.</param>
+    /// <param name="environment">The environment variables.</param>
     /// <param name="join">The value of <c>join</c> on the command line, which overrides the file and the environment.</param>
     /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, which also overrides both.</param>
+    /// <param name="root">The folder that contains RabbitMQ's folders <c>etc</c> and <c>var</c>. Only tests change it.</param>
     /// <exception cref="ConfigurationException">
     /// The configuration is invalid. The message is one line and names the file or the variable.
     /// </exception>
+    /// <exception cref="CommandFailedException">The definitions cannot be read, or a container has RabbitMQ's data.</exception>
     public static LoadedConfiguration Load(
-        string? path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null)
+        string? path, IReadOnlyDictionary<string, string> environment, string? join = null, string? tlsFolder = null,
+        string root = "/")
+    {
+        ServeConfiguration configuration = path is null ? new() : InFile(path, () => FromFile(path));
+        bool fileListsMembers = configuration.Members.Count > 0;
+        configuration = EnvironmentOverrides.Apply(configuration, environment, out IReadOnlyList<string> unknown);
+        configuration = join is null ? configuration : configuration with { Join = UrlOf(join) };
+        configuration = configuration with { TlsFolder = tlsFolder ?? configuration.TlsFolder };
+
+        List<string> warnings = [.. unknown];
+        var keys = new RabbitMqKeys(environment, warnings);
+        var rabbitMq = new RabbitMqSettings(keys, warnings);
+        string containerFolder = "";
+        if (configuration.IsContainer)
+        {
+            containerFolder = RabbitMqData.FindFolder(keys, Path.Combine(root, "var/lib/rabbitmq"), configuration.DataFolder);
+            configuration = rabbitMq.ApplyFiles(configuration, Path.Combine(root, "etc/rabbitmq"));
+        }
+
+        configuration = rabbitMq.ApplyFirstUser(configuration with { Definitions = configuration.Definitions.Find(warnings) });
+        rabbitMq.ReportIgnored();
+        configuration = ServeDefaults.Complete(configuration, fileListsMembers, containerFolder);
+        if (configuration.Access is { Guest: GuestAccess.Off, FirstUser.Name: User.Guest })
+        {
+            warnings.Add("the first user is guest, who cannot log in while security.guest is off; choose another name");
+        }
+
+        return InFile(path, () =>
+        {
+            ConfigurationRules.Check(configuration);
+            return new LoadedConfiguration(configuration, warnings);
+        });
+    }
+
+    /// <summary>Runs a step, and adds the name of the file to its error.</summary>
+    private static T InFile<T>(string? path, Func<T> step)
     {
         try
         {
-            ServeConfiguration configuration = path is null ? new() : FromFile(path);
-            bool fileListsMembers = configuration.Members.Count > 0;
-            configuration = EnvironmentOverrides.Apply(configuration, environment, out IReadOnlyList<string> warnings);
-            configuration = join is null ? configuration : configuration with { Join = UrlOf(join) };
-            configuration = configuration with { TlsFolder = tlsFolder ?? configuration.TlsFolder };
-            configuration = ServeDefaults.Complete(configuration, fileListsMembers, "/var/lib/rabbitmq/mnesia/raftmq");
-            ConfigurationRules.Check(configuration);
-            return new LoadedConfiguration(configuration, warnings);
+            return step();
         }
-        catch (ConfigurationException wrong)
-            when (path is not null && !wrong.Message.StartsWith(Setting.VariablePrefix, StringComparison.Ordinal))
+        catch (ConfigurationException wrong) when (path is not null)
         {
             throw new ConfigurationException(Path.GetFileName(path), wrong.Message);
         }
@@ -56,6 +89,9 @@ internal static class ServeConfigurationLoader
             DataFolder = RelativeTo(path, configuration.DataFolder),
             TlsFolder = configuration.TlsFolder is { } own ? RelativeTo(path, own) : null,
             TlsPublicFolder = configuration.TlsPublicFolder is { } other ? RelativeTo(path, other) : null,
+            Definitions = configuration.Definitions.Location is { } location and not Settings.Off
+                ? configuration.Definitions with { Location = RelativeTo(path, location) }
+                : configuration.Definitions,
         };
     }
 

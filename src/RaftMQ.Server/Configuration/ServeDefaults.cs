@@ -12,15 +12,20 @@ internal static class ServeDefaults
     /// <summary>The usual port for the other nodes.</summary>
     public const int PeerPort = 7001;
 
+    /// <summary>All IPv4 and IPv6 addresses. A machine without IPv6 listens on its IPv4 addresses.</summary>
+    public const string AllAddresses = "::";
+
     /// <summary>The data folder of a node outside a container, relative to the current folder.</summary>
     private const string DataFolder = "raftmq-data";
 
     private const string Loopback = "127.0.0.1";
-    private const string AllAddresses = "::";
 
-    /// <summary>The ports that a node opens by itself, with RabbitMQ's numbers for TLS.</summary>
-    private static readonly (ListenerKind Kind, int TlsPort)[] UsualListeners =
-        [(ListenerKind.Amqp, 5671), (ListenerKind.Management, 15671)];
+    /// <summary>RabbitMQ's port for AMQP or for the management API. Its port for TLS is one lower.</summary>
+    public static int UsualPort(ListenerKind kind, bool hasTls) => kind.ExamplePort - (hasTls ? 1 : 0);
+
+    /// <summary>Whether a host stands for all addresses of a machine.</summary>
+    public static bool IsWildcard(string host) =>
+        IPAddress.TryParse(host, out IPAddress? ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any));
 
     /// <summary>Fills in what the file and the environment have left open.</summary>
     /// <param name="fileListsMembers">
@@ -29,6 +34,7 @@ internal static class ServeDefaults
     /// <param name="containerFolder">The data folder of a container.</param>
     public static ServeConfiguration Complete(ServeConfiguration configuration, bool fileListsMembers, string containerFolder)
     {
+        configuration = WithLogins(configuration);
         if (configuration.DataFolder.Length == 0 && (configuration.IsContainer || !fileListsMembers))
         {
             configuration = configuration with
@@ -67,8 +73,34 @@ internal static class ServeDefaults
     private static HostPort Reachable(HostPort? listen, int usualPort) =>
         listen is null || IsWildcard(listen.Host) ? new HostPort(Loopback, listen?.Port ?? usualPort) : listen;
 
-    private static bool IsWildcard(string host) =>
-        IPAddress.TryParse(host, out IPAddress? ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any));
+    /// <summary>Decides who may log in as guest, and from where.</summary>
+    private static ServeConfiguration WithLogins(ServeConfiguration configuration)
+    {
+        // With TLS the guest is off, because a proxy on the same machine would make every client a guest.
+        AccessOptions access = configuration.Access;
+        bool replacesBuiltIn = configuration is { Guest: null, TlsFolder: null, IsContainer: false, Access.FirstUser: not null };
+        if (replacesBuiltIn)
+        {
+            // Keep the low limits of failed logins. The higher defaults of a stored guest are meant for containers.
+            access = access with
+            {
+                MaxFailedLogins = access.MaxFailedLogins,
+                MaxFailedLoginsPerAddress = access.MaxFailedLoginsPerAddress,
+                MaxFailedLoginsPerUser = access.MaxFailedLoginsPerUser,
+            };
+        }
+
+        GuestAccess usual = configuration.TlsFolder is not null ? GuestAccess.Off
+            : configuration.IsContainer || replacesBuiltIn ? GuestAccess.Stored : GuestAccess.Loopback;
+        return configuration with
+        {
+            Access = access with
+            {
+                Guest = configuration.Guest ?? usual,
+                LoopbackUsers = configuration.LoopbackUsers ?? (replacesBuiltIn ? [Login.Guest.User] : []),
+            },
+        };
+    }
 
     private static ServeConfiguration InContainer(ServeConfiguration configuration, bool isAlone)
     {
@@ -77,21 +109,19 @@ internal static class ServeDefaults
             configuration = configuration.With(ListenerKind.Client, configuration.Self.Client with { Host = AllAddresses });
         }
 
-        bool hasTls = configuration.TlsFolder is not null;
         return configuration with
         {
             // The peer port has no login without TLS, so it stays on loopback until the node has other members.
             PeerListen = configuration.PeerListen ?? (isAlone ? null : configuration.Self.Peer with { Host = AllAddresses }),
-            AllowInsecure = configuration.AllowInsecure ?? !hasTls,
-            Guest = configuration.Guest ?? (hasTls ? GuestAccess.Off : GuestAccess.Stored),
+            AllowInsecure = configuration.AllowInsecure ?? configuration.TlsFolder is null,
         };
     }
 
     private static ServeConfiguration WithUsualListeners(ServeConfiguration configuration, string host)
     {
-        foreach ((ListenerKind kind, int tlsPort) in UsualListeners)
+        foreach (ListenerKind kind in new[] { ListenerKind.Amqp, ListenerKind.Management })
         {
-            int port = configuration.TlsFolder is null ? kind.ExamplePort : tlsPort;
+            int port = UsualPort(kind, hasTls: configuration.TlsFolder is not null);
             bool isTaken = configuration.Listeners.Values.Append(configuration.ClientListen).Any(other => other.Port == port);
             if (!isTaken && !configuration.Listeners.ContainsKey(kind) && !configuration.ClosedListeners.Contains(kind))
             {

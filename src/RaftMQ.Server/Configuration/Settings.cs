@@ -49,6 +49,10 @@ internal static class Settings
         .. TlsSettings(),
         .. new[] { Protocol.Amqp, Protocol.Http }.Select(Balancers),
         .. LoginSettings.All,
+        new TextSetting(
+            StartDefinitions.PathKey, (c, v) => c with { Definitions = c.Definitions with { Location = NotEmpty(v) } }),
+        new SwitchSetting(
+            StartDefinitions.SkipKey, (c, v) => c with { Definitions = c.Definitions with { SkipsUnsupported = v } }),
         .. LimitSettings(),
         .. BudgetSettings(),
         .. HttpSettings(),

@@ -34,6 +34,11 @@ internal sealed record NodePlan
     /// <summary>The login settings: who may log in besides the stored users, and the limits for logins.</summary>
     public AccessOptions Access { get; init; } = new();
 
+    /// <summary>See <see cref="ServeConfiguration.FirstAccountSources"/>.</summary>
+    public IReadOnlyList<string> FirstAccountSources { get; init; } = [];
+
+    public StartDefinitions Definitions { get; init; } = new();
+
     /// <summary>The provider of JWTs. Without an issuer there is no provider.</summary>
     public OpenIdSettings OpenId { get; init; } = new();
 

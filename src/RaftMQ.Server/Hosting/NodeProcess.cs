@@ -60,9 +60,11 @@ internal static partial class NodeProcess
         await using var node = new RaftNode(
             plan.Node, network, nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         var connections = new ClientConnections(plan.Http);
+        using var startup = new NodeStartup(plan, logger);
         var broker = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
         {
             Configuration = plan.Node,
+            Setup = startup.Setup,
             Version = ProgramVersion.Number,
         };
         broker.Monitor.CertificateDaysLeft = () => plan.Certificates?.DaysLeft;
@@ -106,7 +108,9 @@ internal static partial class NodeProcess
         broker.Peers.Connect(node.Inquiries.AskAsync);
         node.Inquiries.Responder = broker.Peers.RespondAsync;
 
+        Task starting = startup.RunAsync(broker, stop);
         await Task.WhenAny(node.Completion, stop.Requested);
+        startup.Cancel();
         if (node.Completion.IsCompleted)
         {
             await listener.StopAsync(ListenerStopTimeout);
@@ -126,6 +130,7 @@ internal static partial class NodeProcess
             throw Failed(end);
         }
 
+        await starting;
         if (plan.RemoveDataAtStop)
         {
             RemoveData(plan.DataFolder, logger);

@@ -108,7 +108,7 @@ public sealed class UserTests : IAsyncLifetime
         const string Wrong = "is refused: not-authenticated: the user or the password is wrong (0 earlier refusals not logged)";
         _node.Audit.ShouldBe(
         [
-            "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin; vhost \"\"; done",
+            "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin, new password; vhost \"\"; done",
             $"{Change} set-user shop, role none, new password; vhost \"\"; done",
             $"{Change} add-token {id} for shop; vhost \"\"; done",
             $"{Change} create-virtual-host test; vhost \"\"; done",

@@ -1,0 +1,52 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Broker;
+
+// The work of a node at its start: the first user, and the definitions (docs/decisions/0042).
+public sealed partial class MessageBroker
+{
+    /// <summary>
+    /// Completes when the first user and the definitions exist. Until then the node is not ready, and logins wait. So a client
+    /// that comes early is not told that its password is wrong, or that its queue is missing.
+    /// </summary>
+    public Task Setup { internal get; init; } = Task.CompletedTask;
+
+    /// <summary>Creates the first accounts, if they are missing, and opens a session in which the node may do everything.</summary>
+    /// <returns>The session, and whether the cluster had users before, so that the first user was not created.</returns>
+    /// <exception cref="ProblemException">The cluster is unavailable or full.</exception>
+    public async Task<(BrokerSession Session, bool FoundUsers)> BeginSetupAsync(CancellationToken cancellation)
+    {
+        await Accounts.ReadAsync(cancellation);
+        var login = new Login(CertificateLogin.NodeName, LoginMethod.Startup) { KeepsAdminRights = true };
+        var caller = new Caller(this, login, System.Net.IPAddress.Loopback);
+        return (new BrokerSession(this, caller, new OwnConnection(cancellation)), _firstAccounts.FoundUsers);
+    }
+
+    /// <summary>Waits for <see cref="Setup"/>, at most as long as a request waits for a leader.</summary>
+    private async Task WaitForSetupAsync(Credentials credentials, CancellationToken cancellation)
+    {
+        // The setup needs a leader, and an operator must be able to ask a node why it has none.
+        if (credentials.NeedsNoLeader && !Accounts.HasLeader)
+        {
+            return;
+        }
+
+        await Setup.WaitAsync(TimeSpan.FromMilliseconds(Configuration.Replica.LeaderWaitMilliseconds), cancellation)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        if (!Setup.IsCompleted)
+        {
+            throw new ProblemException((Monitor.WhyNotReady() ?? new Problem(Reason.NotReady)) with { IsOfAccessCheck = true });
+        }
+    }
+
+    private sealed class OwnConnection(CancellationToken aborted) : IClientConnection
+    {
+        public string Protocol => "startup";
+
+        public object Id => this;
+
+        public CancellationToken Aborted => aborted;
+    }
+}

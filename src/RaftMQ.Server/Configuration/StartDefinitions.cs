@@ -1,0 +1,127 @@
+using System.Text.Json;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Server.Configuration;
+
+/// <summary>The definitions that a node imports at every start.</summary>
+internal sealed record StartDefinitions
+{
+    public const string PathKey = "definitions.path";
+    public const string SkipKey = "definitions.skipUnsupported";
+
+    private const int MaxFileBytes = 128 * 1024 * 1024;
+    private const string Extension = ".json";
+
+    /// <summary>A file, a folder or <see cref="Settings.Off"/>; null if no setting names one.</summary>
+    public string? Location { get; init; }
+
+    /// <summary>Whether items that RaftMQ does not support are left out. Otherwise they end the start.</summary>
+    public bool SkipsUnsupported { get; init; }
+
+    /// <summary>The files in the order of their import; set by <see cref="Find"/>.</summary>
+    public IReadOnlyList<string> Files { get; private init; } = [];
+
+    /// <summary>
+    /// Whether a file has users, or a file is missing that may have some; set by <see cref="Find"/>. A container creates no guest
+    /// then, because that guest would stay after the mount was corrected.
+    /// </summary>
+    public bool MayNameUsers { get; private init; }
+
+    /// <summary>Reads a file.</summary>
+    /// <exception cref="CommandFailedException">The file cannot be read.</exception>
+    public static byte[] Read(string file)
+    {
+        try
+        {
+            using FileStream stream = File.OpenRead(file);
+            if (!stream.CanSeek || stream.Length > MaxFileBytes)
+            {
+                throw new IOException($"it is not a regular file of at most {MaxFileBytes} bytes");
+            }
+
+            byte[] bytes = new byte[stream.Length];
+            stream.ReadExactly(bytes);
+            return bytes;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable(file, failure);
+        }
+    }
+
+    /// <summary>Finds the files at <see cref="Location"/>.</summary>
+    /// <exception cref="CommandFailedException">The location is missing or cannot be read.</exception>
+    public StartDefinitions Find(ICollection<string> warnings)
+    {
+        if (Location is null or Settings.Off)
+        {
+            return this;
+        }
+
+        string path = Path.GetFullPath(Location);
+        string[] files = Directory.Exists(path) ? FilesIn(path, warnings) : [path];
+        bool isMissing = files.Length == 0 && Path.HasExtension(path) && !path.EndsWith(".d", StringComparison.Ordinal);
+        if (files.Length == 0)
+        {
+            warnings.Add(
+                $"no definitions are imported, because {path} is a folder without {Extension} files"
+                + (isMissing ? "; Docker creates such a folder if the mounted file is missing on the host" : ""));
+        }
+
+        // Count instead of Any, so that every unreadable file is reported before the node starts.
+        int filesWithUsers = files.Count(file => HasUsers(Read(file)));
+        return this with { Files = files, MayNameUsers = isMissing || filesWithUsers > 0 };
+    }
+
+    private static string[] FilesIn(string folder, ICollection<string> warnings)
+    {
+        try
+        {
+            ILookup<bool, string> byIsJson = Directory.GetFiles(folder).Where(file => !Path.GetFileName(file).StartsWith('.'))
+                .Order(StringComparer.Ordinal).ToLookup(file => file.EndsWith(Extension, StringComparison.OrdinalIgnoreCase));
+            if (byIsJson[false].Any())
+            {
+                string names = string.Join(", ", byIsJson[false].Select(Path.GetFileName));
+                warnings.Add($"these files in {folder} are not imported, because their names do not end in {Extension}: {names}");
+            }
+
+            return [.. byIsJson[true]];
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw Unreadable(folder, failure);
+        }
+    }
+
+    private static bool HasUsers(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(
+            json.StartsWith("\uFEFF"u8) ? json[3..] : json,
+            new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 } && reader.ValueTextEquals("users"u8)
+                    && reader.Read() && reader.TokenType == JsonTokenType.StartArray
+                    && reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+        catch (Exception damaged) when (damaged is JsonException or InvalidOperationException)
+        {
+            // The import refuses this file and explains why. The corrected file may have users.
+            return true;
+        }
+    }
+
+    private static CommandFailedException Unreadable(string path, Exception failure) => new(
+        ExitCode.Configuration,
+        $"the definitions in {path} cannot be read: "
+        + (failure is FileNotFoundException or DirectoryNotFoundException ? "there is no such file or folder" : failure.Message)
+        + $"; {Setting.VariableOf(PathKey)} names another place, or \"{Settings.Off}\"");
+}

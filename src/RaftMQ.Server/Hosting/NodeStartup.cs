@@ -1,0 +1,200 @@
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Http.Management;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>
+/// The last steps of the start of a node: the first user, the definitions, and the log line that tools wait for.
+/// Without a leader, the steps wait for one.
+/// </summary>
+internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisposable
+{
+    /// <summary>How often an import runs if other clients or nodes change the cluster between its validation and its end.</summary>
+    private const int MaxImports = 3;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly TaskCompletionSource _setup = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stopping = new();
+
+    /// <summary>See <see cref="MessageBroker.Setup"/>.</summary>
+    public Task Setup => HasWork ? _setup.Task : Task.CompletedTask;
+
+    private bool HasWork => plan is not { Access: { FirstUser: null, FirstVirtualHost: null }, Definitions.Files: [] };
+
+    /// <summary>Runs the steps, and logs <c>Server startup complete</c> when the node is ready.</summary>
+    /// <param name="stop">Gets a request to stop if a step fails.</param>
+    /// <exception cref="CommandFailedException">The definitions are refused.</exception>
+    public async Task RunAsync(MessageBroker broker, StopSignal stop)
+    {
+        try
+        {
+            await RunStepsAsync(broker, _stopping.Token);
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The next start repeats the steps.
+        }
+        catch
+        {
+            stop.Request(new StopRequest("the start has failed", HandsOver: true));
+            throw;
+        }
+    }
+
+    /// <summary>Ends the steps, because the node stops.</summary>
+    public void Cancel() => _stopping.Cancel();
+
+    public void Dispose() => _stopping.Dispose();
+
+    private async Task RunStepsAsync(MessageBroker broker, CancellationToken cancellation)
+    {
+        if (HasWork)
+        {
+            (BrokerSession session, bool foundUsers) = await RetryAsync(() => broker.BeginSetupAsync(cancellation), cancellation);
+            ReportFirstUser(foundUsers);
+            foreach (string file in plan.Definitions.Files)
+            {
+                await ImportAsync(session, file, cancellation);
+            }
+
+            _setup.SetResult();
+        }
+
+        // A follower of raftmq classroom is never ready, because it does not forward requests.
+        while (broker.Monitor.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader)
+        {
+            await Task.Delay(PollInterval, cancellation);
+        }
+
+        LogComplete(logger);
+    }
+
+    /// <summary>Whether a problem ends by itself, for example after an election.</summary>
+    private static bool IsTemporary(Problem problem) =>
+        problem.Reason.Status is StatusCodes.Status503ServiceUnavailable or StatusCodes.Status504GatewayTimeout
+        || problem.Reason == Reason.Overloaded;
+
+    private void ReportFirstUser(bool foundUsers)
+    {
+        if (foundUsers && plan.FirstAccountSources.Count > 0)
+        {
+            LogNotApplied(logger, string.Join(", ", plan.FirstAccountSources));
+        }
+    }
+
+    private async Task ImportAsync(BrokerSession session, string file, CancellationToken cancellation)
+    {
+        byte[] document = StartDefinitions.Read(file);
+        var options = new ImportOptions(SkipUnsupported: plan.Definitions.SkipsUnsupported);
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                Report(file, await RetryAsync(() => DefinitionImport.RunAsync(session, document, options), cancellation));
+                return;
+            }
+            catch (ProblemException full) when (full.Problem.Reason.Status == StatusCodes.Status507InsufficientStorage)
+            {
+                // The node must start anyway, because only its consumers can free space.
+                LogIncomplete(logger, file, full.Problem.Text);
+                return;
+            }
+            catch (ProblemException refused)
+            {
+                if (attempt == MaxImports)
+                {
+                    throw new CommandFailedException(ExitCode.Configuration, $"{file}: {refused.Problem.Text}");
+                }
+            }
+        }
+    }
+
+    private void Report(string file, ImportReport report)
+    {
+        Write(LogLevel.Warning, "", report.Warnings);
+        Write(LogLevel.Warning, "skipped ", report.Skipped);
+        Write(LogLevel.Error, "", report.Problems);
+        if (report.Omitted > 0)
+        {
+            LogNote(logger, LogLevel.Warning, file, $"{report.Omitted} more notes are not shown");
+        }
+
+        if (!report.Accepted)
+        {
+            string advice = report.Problems.Any(note => note.Unsupported)
+                ? $"correct the file, or set {Setting.VariableOf(StartDefinitions.SkipKey)}=true to leave out what RaftMQ does "
+                    + "not support"
+                : "correct the file";
+            throw new CommandFailedException(
+                ExitCode.Configuration,
+                $"the definitions in {file} are refused for the reasons above, and none of them is imported; {advice}");
+        }
+
+        string counts = string.Join(", ", report.Counts.Where(kind => kind.Value > 0).Select(kind => $"{kind.Key} {kind.Value}"));
+        LogImported(logger, file, counts.Length == 0 ? "nothing" : counts);
+
+        void Write(LogLevel level, string prefix, IEnumerable<ImportNote> notes)
+        {
+            foreach (string line in notes.Select(note => prefix + note.Line))
+            {
+                LogNote(logger, level, file, line);
+            }
+        }
+    }
+
+    /// <summary>Repeats a step while the cluster is not available. The node itself logs why it has no leader.</summary>
+    private async Task<T> RetryAsync<T>(Func<Task<T>> step, CancellationToken cancellation)
+    {
+        Reason? logged = null;
+        while (true)
+        {
+            try
+            {
+                return await step();
+            }
+            catch (ProblemException refused) when (IsTemporary(refused.Problem))
+            {
+                await Task.Delay(refused.Problem.Reason == Reason.NotReady ? PollInterval : RetryInterval, cancellation);
+            }
+            catch (ProblemException refused) when (refused.Problem.IsOfAccessCheck)
+            {
+                if (logged != refused.Problem.Reason)
+                {
+                    logged = refused.Problem.Reason;
+                    LogWaiting(logger, refused.Problem.Text);
+                }
+
+                await Task.Delay(RetryInterval, cancellation);
+            }
+        }
+    }
+
+    // Testcontainers and many scripts search RabbitMQ's log for these words.
+    [LoggerMessage(Level = LogLevel.Information, EventName = "StartupComplete", Message = "Server startup complete")]
+    private static partial void LogComplete(ILogger logger);
+
+    [LoggerMessage(
+        Level = LogLevel.Information, EventName = "FirstUserNotApplied",
+        Message = "not applied, because the cluster has had users before this start: {Names}; change users with `raftmq user`")]
+    private static partial void LogNotApplied(ILogger logger, string names);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "FirstUserWaiting",
+        Message = "the first user or virtual host cannot be created yet, waiting: {Why}")]
+    private static partial void LogWaiting(ILogger logger, string why);
+
+    [LoggerMessage(Level = LogLevel.Information, EventName = "DefinitionsImported", Message = "{File} is imported: {Counts}")]
+    private static partial void LogImported(ILogger logger, string file, string counts);
+
+    [LoggerMessage(
+        Level = LogLevel.Error, EventName = "DefinitionsIncomplete",
+        Message = "{File} is not imported completely, and the node starts anyway: {Why}")]
+    private static partial void LogIncomplete(ILogger logger, string file, string why);
+
+    [LoggerMessage(EventName = "DefinitionsNote", Message = "{File}: {Note}")]
+    private static partial void LogNote(ILogger logger, LogLevel level, string file, string note);
+}
