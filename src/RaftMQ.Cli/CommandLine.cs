@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Backups;
 using RaftMQ.Cli.Cluster;
@@ -10,6 +11,7 @@ using RaftMQ.Cli.Dev;
 using RaftMQ.Cli.Image;
 using RaftMQ.Cli.Inspect;
 using RaftMQ.Cli.Messages;
+using RaftMQ.Cli.Migrate;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Secure;
 using RaftMQ.Cli.Serve;
@@ -50,6 +52,7 @@ internal static class CommandLine
         root.Add(PublishCommand.Build());
         root.Add(ReceiveCommand.Build());
         root.Add(PeekCommand.Build());
+        root.Add(MigrateCommand.Build());
         root.Add(InspectCommand.Build());
         root.Add(BackupCommand.Build());
         root.Add(RestoreCommand.Build());
@@ -115,7 +118,9 @@ internal static class CommandLine
                 ? $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}"
             : missing.Length > 0 ? $"{Plural.List(missing, "and")} {(missing.Length == 1 ? "is" : "are")} missing"
             : parsed.Errors[0].Message.TrimEnd('.');
-        return $"{wrong}; see `{name} --help`";
+
+        // A misplaced URL may have a password.
+        return $"{Regex.Replace(wrong, @"(?<=://)\S*@", "")}; see `{name} --help`";
     }
 
     /// <summary>

@@ -102,7 +102,7 @@ internal sealed class LoginOptions
     private static AuthenticationHeaderValue PasswordOf(string user, string? file) =>
         ClientVariables.PasswordLoginOf(user, file is null ? null : () => SecretFile.FirstLineOf(file, PasswordFile));
 
-    private static bool IsTrue(string name) => ClientVariables.Read(name) switch
+    public static bool IsTrue(string name) => ClientVariables.Read(name) switch
     {
         "true" => true,
         "false" or null => false,

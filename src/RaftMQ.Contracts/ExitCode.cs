@@ -60,11 +60,15 @@ public sealed record ExitCode(int Value, string Name, string Meaning, bool Needs
     public static readonly ExitCode EntryFailed = new(
         8, "entry-failed", "a log entry cannot be applied, because of a bug or a lack of memory", NeedsPerson: false);
 
+    /// <summary><c>raftmq migrate</c> has ended, and the source is not empty.</summary>
+    public static readonly ExitCode MessagesLeft = new(
+        9, "messages-left", "`raftmq migrate` has left messages at the source", NeedsPerson: false);
+
     /// <summary>All exit codes, ascending.</summary>
     public static IReadOnlyList<ExitCode> All { get; } =
     [
         Ok, InternalError, Configuration, DataRefused, AddressUnavailable, DiskFailed, ClusterRefused, AccessRefused,
-        EntryFailed,
+        EntryFailed, MessagesLeft,
     ];
 
     /// <summary>The exit code with this value; null if RaftMQ does not define it (128 + n means: ended by signal n).</summary>

@@ -34,4 +34,7 @@ public static class HeaderNames
 
     /// <summary>In a request: the key that identifies retries (draft-ietf-httpapi-idempotency-key-header).</summary>
     public const string IdempotencyKey = "Idempotency-Key";
+
+    /// <summary>The property of an AMQP client with which an administrator may publish with any <c>user_id</c>.</summary>
+    public const string Impersonate = "raftmq_impersonate";
 }

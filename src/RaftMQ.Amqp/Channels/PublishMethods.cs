@@ -379,7 +379,8 @@ internal sealed class PublishMethods : IPublishListener
         }
 
         string user = _channel.Session.Caller.Login.User;
-        return properties.UserId is null || _channel.Session.Caller.MayPublishAs(properties.UserId)
+        return properties.UserId is null
+            || _channel.Session.Caller.MayPublishAs(properties.UserId, _channel.Connection.WantsToImpersonate)
             ? PropertyRules.Apply(message, properties)
             : throw new AmqpException(
                 ReplyCode.PreconditionFailed,

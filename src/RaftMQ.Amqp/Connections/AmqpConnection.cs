@@ -66,6 +66,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// <summary>Whether the client has the capability <c>connection.blocked</c>.</summary>
     public bool WantsBlocked { get; set; }
 
+    /// <summary>Whether the client has the property <see cref="Contracts.HeaderNames.Impersonate"/>.</summary>
+    public bool WantsToImpersonate { get; set; }
+
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms { get; private set; }
 

@@ -72,6 +72,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         new("version", _options.Version),
         new("platform", ".NET"),
         new("node", _options.NodeName),
+        new("cluster_name", connection.Shares.Broker.Monitor.ClusterId ?? ""),
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 
@@ -103,6 +104,8 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         ReadOnlyMemory<byte> response = reader.LongBytes();
         connection.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
         connection.WantsBlocked = HasCapability(properties, "connection.blocked");
+        connection.WantsToImpersonate = ((List<Field>)[.. properties])
+            .Exists(property => $"{new Utf8Text(property.Name)}" == HeaderNames.Impersonate && property.ToObject() is true);
         return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 

@@ -68,7 +68,11 @@ public sealed class Caller
     /// Whether the client may publish with this <c>user_id</c>. Every user may use its own name. A user with the tag
     /// <c>impersonator</c> may use any name.
     /// </summary>
-    public bool MayPublishAs(string user) => user == Login.User || UserRules.HasTag(Tags, UserRules.Impersonator);
+    /// <param name="asksToImpersonate">
+    /// Whether the client has asked to use any name. An administrator may ask, because it could give itself the tag.
+    /// </param>
+    public bool MayPublishAs(string user, bool asksToImpersonate = false) =>
+        user == Login.User || UserRules.HasTag(Tags, UserRules.Impersonator) || (asksToImpersonate && Role == UserRole.Admin);
 
     /// <summary>Whether the client may publish to all exchanges of a virtual host, with any routing key.</summary>
     internal bool MayPublishAnything(uint virtualHost) => Current is { HasTopicPermissions: false } rights

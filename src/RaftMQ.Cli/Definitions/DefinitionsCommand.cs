@@ -87,7 +87,7 @@ internal static class DefinitionsCommand
         return command;
     }
 
-    private static string TextOf(ImportReport report)
+    public static string TextOf(ImportReport report)
     {
         string counts = report.Counts.Count == 0 ? "nothing"
             : string.Join(", ", report.Counts.Select(count => $"{count.Value} {PluralOf(count.Key, count.Value)}"));

@@ -24,6 +24,12 @@ public static class ClientVariables
     /// <summary>The passphrase of an encrypted backup.</summary>
     public const string Passphrase = "RAFTMQ_PASSPHRASE";
 
+    /// <summary>The password for the source of <c>raftmq migrate</c>.</summary>
+    public const string FromPassword = "RAFTMQ_FROM_PASSWORD";
+
+    /// <summary>The password for the target of <c>raftmq migrate</c>.</summary>
+    public const string ToPassword = "RAFTMQ_TO_PASSWORD";
+
     /// <summary>The variable that allows secrets in clear text. A node reads the same variable as one of its settings.</summary>
     public const string AllowInsecure = "RAFTMQ_ALLOW_INSECURE";
 
@@ -31,7 +37,7 @@ public static class ClientVariables
     /// The names of all variables above. A node ignores these variables, and does not report them as unknown settings.
     /// </summary>
     public static IReadOnlyList<string> All { get; } =
-        [User, Password, Token, Authorities, Certificate, Passphrase, AllowInsecure];
+        [User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword, AllowInsecure];
 
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
     public static string? Read(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;

@@ -1,0 +1,110 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>
+/// Copies the chosen definitions from the source to the target. A later copy has only the items that are new or changed, so it
+/// does not undo what somebody has done at the target meanwhile.
+/// </summary>
+internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, MigrationOptions options)
+{
+    private readonly HashSet<string> _copied = [];
+    private readonly HashSet<(string, string)> _native = [];
+
+    public bool IsNative(ListedQueue queue) => _native.Contains(queue.Key);
+
+    /// <summary>Exports, selects and imports. If the report is not accepted, nothing has changed.</summary>
+    /// <exception cref="CommandFailedException">A request has failed.</exception>
+    public async Task<ImportReport> CopyAsync(CancellationToken cancellation)
+    {
+        // The export of a single virtual host has no users, and in RabbitMQ 3 it has no limits.
+        JsonObject document = await source.GetAsync("api/definitions", cancellation) as JsonObject
+            ?? throw new CommandFailedException(ExitCode.ClusterRefused, $"{source.HttpUrl} exports no definitions");
+        Select(document);
+        Keep(document, (list, item) => !_copied.Contains(list + item.ToJsonString()));
+        string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
+        List<ImportNote> notes = await KeepUsersOfTargetAsync(document, cancellation);
+        Rename(document);
+
+        using ApiClient api = target.CreateApiClient();
+        ApiReply<ImportReport> reply = await api.ImportDefinitionsAsync(
+            Encoding.UTF8.GetBytes(document.ToJsonString()), new(options.IsDryRun, options.SkipsUnsupported), cancellation);
+        reply.Required("repeat the command, which is safe");
+        _copied.UnionWith(reply.Value.Accepted ? items : []);
+        return reply.Value with { Warnings = [.. notes, .. reply.Value.Warnings] };
+    }
+
+    private static IEnumerable<(string Name, JsonArray Items)> ListsOf(JsonObject document) =>
+        document.Where(field => field.Value is JsonArray).Select(field => (field.Key, field.Value!.AsArray()));
+
+    private static IEnumerable<JsonObject> Items(JsonObject document, string list) =>
+        (document[list] as JsonArray ?? []).OfType<JsonObject>();
+
+    private static void Keep(JsonObject document, Func<string, JsonObject, bool> isKept)
+    {
+        foreach ((string name, JsonArray items) in ListsOf(document))
+        {
+            items.RemoveAll(item => item is not JsonObject fields || !isKept(name, fields));
+        }
+    }
+
+    private void Select(JsonObject document)
+    {
+        if (options.VirtualHost is { } host)
+        {
+            HashSet<string> users =
+                [.. Items(document, "permissions").Where(each => $"{each["vhost"]}" == host).Select(each => $"{each["user"]}")];
+            Keep(document, (list, item) => list switch
+            {
+                "vhosts" => $"{item["name"]}" == host,
+                "users" => users.Contains($"{item["name"]}"),
+                "topic_permissions" => $"{item["vhost"]}" == host && users.Contains($"{item["user"]}"),
+                _ => $"{item["vhost"]}" == host,
+            });
+            _ = Items(document, "vhosts").FirstOrDefault()
+                ?? throw new CommandFailedException(ExitCode.Configuration, $"--from: {source.HttpUrl} has no virtual host '{host}'");
+        }
+
+        Keep(document, (list, item) => list switch
+        {
+            "queues" => options.Includes($"{item["name"]}"),
+            "bindings" => $"{item["destination_type"]}" != "queue" || options.Includes($"{item["destination"]}"),
+            _ => true,
+        });
+        _native.UnionWith(Items(document, "queues").Where(queue => queue.ContainsKey("raftmq_native"))
+            .Select(queue => ($"{queue["vhost"]}", $"{queue["name"]}")));
+    }
+
+    /// <summary>
+    /// Leaves out the users that the target has. A new password would lock out their programs, and this command after a restart.
+    /// </summary>
+    private async Task<List<ImportNote>> KeepUsersOfTargetAsync(JsonObject document, CancellationToken cancellation)
+    {
+        Dictionary<string, JsonObject> existing =
+            (await target.ListAsync("api/users", cancellation)).ToDictionary(user => $"{user["name"]}");
+        bool hasSameLogin = (source.Address.User, source.Address.Password) == (target.Address.User, target.Address.Password);
+        string[] different =
+        [
+            .. Items(document, "users").Where(user => existing.TryGetValue($"{user["name"]}", out JsonObject? other)
+                && ($"{user["password_hash"]}" is var hash && (hash.Length == 0 || hash != $"{other["password_hash"]}"))
+                && !(hasSameLogin && $"{user["name"]}" == source.Address.User)).Select(user => $"{user["name"]}"),
+        ];
+        Keep(document, (list, item) => list != "users" || !existing.ContainsKey($"{item["name"]}"));
+        return [.. different.Select(user => new ImportNote("user", user, "exists at the target, and keeps its password and its tags there"))];
+    }
+
+    private void Rename(JsonObject document)
+    {
+        foreach ((string list, JsonArray items) in options.TargetHost is null ? [] : ListsOf(document))
+        {
+            string field = list == "vhosts" ? "name" : "vhost";
+            foreach (JsonObject item in items.OfType<JsonObject>().Where(item => item.ContainsKey(field)))
+            {
+                item[field] = options.TargetHost;
+            }
+        }
+    }
+}

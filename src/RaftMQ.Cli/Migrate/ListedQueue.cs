@@ -1,0 +1,60 @@
+using System.Text.Json.Nodes;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>A queue as the management API of the source lists it. The counts of RabbitMQ are some seconds old.</summary>
+internal sealed class ListedQueue(JsonObject json)
+{
+    public string VirtualHost { get; } = $"{json["vhost"]}";
+
+    public string Name { get; } = $"{json["name"]}";
+
+    public (string VirtualHost, string Name) Key => (VirtualHost, Name);
+
+    public bool IsStream { get; } = $"{json["type"]}" == "stream";
+
+    public bool IsQuorum { get; } = $"{json["type"]}" == "quorum";
+
+    public bool IsExclusive { get; } = IsTrue(json["exclusive"]);
+
+    public bool IsAutoDelete { get; } = IsTrue(json["auto_delete"]);
+
+    public bool HasSingleConsumer { get; } = IsTrue(Field(json, "arguments", "x-single-active-consumer"));
+
+    public bool CanMove => !IsStream && !IsExclusive;
+
+    public bool RefusesGet => IsQuorum && HasSingleConsumer;
+
+    /// <summary>The ready, unacknowledged and parked messages; null if the source has no count.</summary>
+    public long? Messages { get; } = Count(json["messages"]);
+
+    public long? Ready { get; } = Count(json["messages_ready"]);
+
+    public long Unacknowledged { get; } = Count(json["messages_unacknowledged"]) ?? 0;
+
+    public long Delayed { get; } = Count(json["messages_delayed"]) ?? 0;
+
+    public long Parked { get; } = Count(json["messages_parked"]) ?? 0;
+
+    public long Bytes { get; } = Count(json["message_bytes"]) ?? 0;
+
+    public bool HasTimeToLive { get; } = Setting(json, "message-ttl") is not null;
+
+    public bool Expires { get; } = Setting(json, "expires") is not null;
+
+    /// <summary>How often a message may return before the queue gives it up; null for no limit.</summary>
+    public long? DeliveryLimit { get; } = Count(json["delivery_limit"] ?? Setting(json, "delivery-limit"));
+
+    /// <summary>Returns a number of at least 0; null for anything else.</summary>
+    public static long? Count(JsonNode? node) => node is JsonValue value && value.TryGetValue(out long count) && count >= 0 ? count : null;
+
+    public override string ToString() => $"queue '{Name}' in vhost '{VirtualHost}'";
+
+    private static bool IsTrue(JsonNode? node) => $"{node}" == "true";
+
+    private static JsonNode? Setting(JsonObject json, string key) =>
+        Field(json, "arguments", "x-" + key) ?? Field(json, "effective_policy_definition", key);
+
+    /// <summary>RabbitMQ 3 writes an empty table as a list.</summary>
+    private static JsonNode? Field(JsonObject json, string table, string key) => (json[table] as JsonObject)?[key];
+}

@@ -1,0 +1,314 @@
+using System.Diagnostics;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>What to move, and how.</summary>
+internal sealed record MigrationOptions
+{
+    /// <summary>The virtual host at the source; null for all.</summary>
+    public string? VirtualHost { get; init; }
+
+    /// <summary>The name of that virtual host at the target; null for the same name.</summary>
+    public string? TargetHost { get; init; }
+
+    /// <summary>The names of the queues; empty for all.</summary>
+    public IReadOnlyCollection<string> Queues { get; init; } = [];
+
+    public bool IsDryRun { get; init; }
+
+    public bool SkipsUnsupported { get; init; }
+
+    public bool Follows { get; init; }
+
+    public bool Includes(string queue) => Queues.Count == 0 || Queues.Contains(queue);
+}
+
+/// <summary>One run of <c>raftmq migrate</c>: copies the definitions, moves the messages, and counts what is left.</summary>
+internal sealed class Migration(RemoteBroker source, RemoteBroker target, MigrationOptions options, MigrationOutput output)
+{
+    /// <summary>The number of queues that move at the same time.</summary>
+    private const int Parallelism = 8;
+
+    /// <summary>Messages may arrive during a round, for example as dead letters. Only <c>--follow</c> waits for all of them.</summary>
+    private const int MaxRounds = 5;
+
+    private const int MaxNamesShown = 5;
+
+    private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TurnOfQueue = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxInterruption = TimeSpan.FromMinutes(1);
+
+    /// <summary>A little more than the default of RabbitMQ's <c>collect_statistics_interval</c>.</summary>
+    private static readonly TimeSpan StatisticsLag = TimeSpan.FromSeconds(6);
+
+    private readonly DefinitionCopy _definitions = new(source, target, options);
+    private readonly Dictionary<(string, string), QueueMove> _moves = [];
+    private readonly List<string> _warnings = [];
+    private QueueMove[] _current = [];
+    private MoveContext _context = null!;
+
+    private string HostPath => options.VirtualHost is { } host ? "/" + Uri.EscapeDataString(host) : "";
+
+    /// <param name="stop">Ends the run after the messages that are on their way.</param>
+    /// <exception cref="CommandFailedException">The run cannot begin, or what is left cannot be counted.</exception>
+    /// <exception cref="OperationCanceledException">The run was stopped before it moved a message.</exception>
+    public async Task<MigrationReport> RunAsync(CancellationToken stop)
+    {
+        await ConnectAsync(stop);
+        ListedQueue[] queues = await ListAsync(hasDetails: true, stop);
+        if (options.Queues.Except(queues.Select(queue => queue.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"--queue: the source has no queue '{unknown}'");
+        }
+
+        ImportReport definitions = await _definitions.CopyAsync(stop);
+        output.Imported(definitions);
+        if (!definitions.Accepted && !options.IsDryRun)
+        {
+            return new MigrationReport(DryRun: false, definitions, 0, 0, [], [], [], SourceIsEmpty: false);
+        }
+
+        Track(queues);
+        WarnOf([.. queues.Where(queue => queue.CanMove && queue.Messages != 0)]);
+        if (options.IsDryRun)
+        {
+            await ForEachAsync(move => move.InspectAsync(), CancellationToken.None);
+        }
+        else
+        {
+            await MoveWithProgressAsync(stop);
+        }
+
+        return await ReportAsync(definitions);
+    }
+
+    private async Task ConnectAsync(CancellationToken stop)
+    {
+        await source.FindAsync(options.VirtualHost, stop);
+        await target.FindAsync(null, stop);
+        if (!target.IsRaftMq || (source.IsRaftMq && source.Cluster == target.Cluster))
+        {
+            throw new CommandFailedException(ExitCode.Configuration, target.IsRaftMq
+                ? "--from and --to are the same cluster; name two different ones"
+                : $"--to: {target.HttpUrl} is {target.Product}, and the target must be RaftMQ; are --from and --to exchanged?");
+        }
+
+        output.Connected(source, target);
+        using ApiClient api = target.CreateApiClient();
+        long maxMessageBytes = (await api.ClusterLimitsAsync(new(), stop)).Required().GetProperty("maxMessageBytes").GetInt64();
+        _context = new MoveContext(source, target, maxMessageBytes, stop);
+    }
+
+    /// <param name="hasDetails">Whether policies and sizes are needed. They are expensive for RabbitMQ.</param>
+    private async Task<ListedQueue[]> ListAsync(bool hasDetails, CancellationToken cancellation)
+    {
+        string query = hasDetails || source.IsRaftMq ? "" : "?disable_stats=true&enable_queue_totals=true";
+        return [.. (await source.ListAsync($"api/queues{HostPath}{query}", cancellation))
+            .Select(json => new ListedQueue(json)).Where(queue => options.Includes(queue.Name))];
+    }
+
+    private void Track(ListedQueue[] queues)
+    {
+        foreach (ListedQueue queue in queues.Where(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
+        {
+            _moves[queue.Key] = new(_context, queue, options.TargetHost ?? queue.VirtualHost, _definitions.IsNative(queue));
+        }
+
+        _current = [.. _moves.Values];
+    }
+
+    private void WarnOf(ListedQueue[] queues)
+    {
+        WarnOf(queues.Where(queue => queue.HasTimeToLive), "the time to live of moved messages starts again");
+        WarnOf(
+            queues.Where(queue => queue.Expires),
+            "x-expires deletes the queue at the target with its messages, unless a client uses it in time");
+        WarnOf(
+            queues.Where(queue => queue.DeliveryLimit < 10),
+            "the delivery limit is low, and a kill of this command counts as a delivery of the messages on their way");
+    }
+
+    private void WarnOf(IEnumerable<ListedQueue> queues, string text)
+    {
+        string[] names = [.. queues.Select(queue => $"'{queue.Name}'")];
+        if (names.Length > 0)
+        {
+            string more = names.Length > MaxNamesShown ? $" and {names.Length - MaxNamesShown} more" : "";
+            Warn($"{(names.Length == 1 ? "queue" : "queues")} {string.Join(", ", names.Take(MaxNamesShown))}{more}: {text}");
+        }
+    }
+
+    private void Warn(string text)
+    {
+        if (!_warnings.Contains(text) && _warnings.Count < ImportReport.MaxNotes)
+        {
+            _warnings.Add(text);
+            output.Warn(text);
+        }
+    }
+
+    private Task ForEachAsync(Func<QueueMove, Task> act, CancellationToken stop) => Parallel.ForEachAsync(
+        _current, new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+        (move, _) => stop.IsCancellationRequested ? ValueTask.CompletedTask : new ValueTask(act(move)));
+
+    private async Task MoveWithProgressAsync(CancellationToken stop)
+    {
+        Task moving = MoveAsync(stop);
+        while (await Task.WhenAny(moving, Task.Delay(RoundInterval, CancellationToken.None)) != moving)
+        {
+            QueueMove[] moves = _current;
+            QueueMove? stuck = Array.Find(moves, move => move.Problem is not null);
+            output.Progress(
+                moves.Sum(move => move.Moved), moves.Sum(move => move.Ready),
+                target.Blocked is { } why ? $"the target pauses publishers: {why}" : stuck is null ? null : $"{stuck.Queue}: {stuck.Problem}");
+        }
+
+        output.EndProgress();
+        await moving;
+        await ForEachAsync(move => move.CloseAsync(), CancellationToken.None);
+    }
+
+    private async Task MoveAsync(CancellationToken stop)
+    {
+        long listed = Stopwatch.GetTimestamp();
+        long progressed = listed;
+        for (int rounds = 0; !stop.IsCancellationRequested;)
+        {
+            long before = _current.Sum(move => move.Moved);
+            long began = Stopwatch.GetTimestamp();
+            await ForEachAsync(move => move.PassAsync(options.Follows ? TurnOfQueue : TimeSpan.MaxValue), stop);
+            bool hasMoved = _current.Sum(move => move.Moved) > before;
+            progressed = hasMoved ? Stopwatch.GetTimestamp() : progressed;
+            bool mustRetry = _current.Any(move => move.IsInterrupted) && Stopwatch.GetElapsedTime(progressed) < MaxInterruption;
+            if (!options.Follows && !mustRetry && (!hasMoved || ++rounds >= MaxRounds))
+            {
+                return;
+            }
+
+            if (options.Follows && Stopwatch.GetElapsedTime(listed) >= ListInterval)
+            {
+                await FindNewQueuesAsync(stop);
+                listed = Stopwatch.GetTimestamp();
+            }
+
+            // Polling thousands of empty queues must not keep the source busy.
+            TimeSpan pause = hasMoved ? TimeSpan.Zero : RoundInterval + Stopwatch.GetElapsedTime(began);
+            await Task.Delay(pause < ListInterval ? pause : ListInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task FindNewQueuesAsync(CancellationToken stop)
+    {
+        try
+        {
+            ListedQueue[] queues = await ListAsync(hasDetails: false, stop);
+            if (queues.Any(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
+            {
+                ImportReport report = await _definitions.CopyAsync(stop);
+                report.Problems.ToList().ForEach(note => Warn($"new definitions are refused: {note.Line}"));
+                report.Skipped.ToList().ForEach(note => Warn($"left out: {note.Line}"));
+                report.Warnings.ToList().ForEach(note => Warn(note.Line));
+                Track(report.Accepted ? queues : []);
+            }
+
+            // Forget the queues that have come and gone without a message, such as those for replies.
+            HashSet<(string, string)> existing = [.. queues.Select(queue => queue.Key)];
+            foreach (QueueMove move in _current.Where(move => move is { Moved: 0, Problem: null } && !existing.Contains(move.Queue.Key)))
+            {
+                _moves.Remove(move.Queue.Key);
+            }
+
+            Track([]);
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            if (!stop.IsCancellationRequested)
+            {
+                Warn($"cannot look for new queues, and will try again: {RemoteBroker.TextOf(failure)}");
+            }
+        }
+    }
+
+    private async Task<MigrationReport> ReportAsync(ImportReport definitions)
+    {
+        WarnOf(
+            _current.Where(move => move.UsesExchange).Select(move => move.Queue),
+            $"messages have kept their routing key, and show the exchange {TargetQueue.ExchangePrefix}QUEUE");
+        List<LeftMessages> left = [];
+        try
+        {
+            await Task.Delay(source.IsRaftMq ? TimeSpan.Zero : StatisticsLag);
+            foreach (ListedQueue queue in await ListAsync(hasDetails: false, CancellationToken.None))
+            {
+                left.AddRange((await LeftInAsync(queue)).Where(each => each.Messages != 0));
+            }
+
+            left.AddRange(await DelayedInExchangesAsync());
+        }
+        catch (CommandFailedException failure)
+        {
+            left.Add(new LeftMessages(options.VirtualHost, null, "unknown", null, $"the source cannot be counted: {failure.Message}"));
+        }
+
+        MovedMessages[] moved =
+        [
+            .. _current.Select(move => new MovedMessages(
+                move.Queue.VirtualHost, move.Queue.Name, !options.IsDryRun ? move.Moved : move.Problem is null ? move.Ready : 0))
+                .Where(each => each.Messages > 0),
+        ];
+        return new MigrationReport(
+            options.IsDryRun, definitions, moved.Sum(each => each.Messages), _current.Sum(move => move.MaybeTwice), moved, left,
+            _warnings, SourceIsEmpty: left.Count == 0 && (!options.IsDryRun || moved.Length == 0));
+    }
+
+    private async Task<LeftMessages[]> LeftInAsync(ListedQueue queue)
+    {
+        LeftMessages Left(string kind, long? count, string why) => new(queue.VirtualHost, queue.Name, kind, count, why);
+        if (!queue.CanMove)
+        {
+            return [queue.IsStream ? Left("stream", queue.Messages, "RaftMQ has no streams")
+                : Left("exclusive", queue.Messages + queue.Delayed, "only the connection that has declared the queue can read it")];
+        }
+
+        long ready;
+        try
+        {
+            if (await source.CountAsync(queue.VirtualHost, queue.Name) is not { } counts)
+            {
+                return [];
+            }
+
+            ready = counts.MessageCount;
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            return [Left("unknown", queue.Messages, RemoteBroker.TextOf(failure))];
+        }
+
+        // A message that was ready in the statistics, and is not ready now, may be with a consumer.
+        long? held = queue.Messages - queue.Parked - ready is { } rest ? Math.Max(rest, queue.Unacknowledged) : null;
+        string? problem = _moves.GetValueOrDefault(queue.Key)?.Problem;
+        string late = _context.Stop.IsCancellationRequested ? "the command was stopped; repeat it"
+            : "they have arrived meanwhile; repeat the command, or use --follow";
+        return
+        [
+            Left("ready", options.IsDryRun && problem is null ? 0 : ready, problem ?? late),
+            Left("unacknowledged", held, held is null ? "the source has no statistics of this queue"
+                : "consumers hold them; stop these consumers, and repeat the command"),
+            Left("delayed", queue.Delayed, "repeat the command when they are due, or use --follow"),
+            Left("parked", queue.Parked, "run raftmq queue redrive at the source, and repeat the command"),
+        ];
+    }
+
+    /// <summary>RabbitMQ's plugin keeps delayed messages in their exchanges, where no client can read them.</summary>
+    private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync() => source.IsRaftMq ? []
+        : (await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None))
+            .Where(exchange => $"{exchange["type"]}" == "x-delayed-message")
+            .Select(exchange => new LeftMessages(
+                $"{exchange["vhost"]}", null, "delayed", ListedQueue.Count(exchange["messages_delayed"]),
+                $"they wait in the exchange '{exchange["name"]}'; repeat the command when they are due, or use --follow"))
+            .Where(left => left.Messages != 0);
+}

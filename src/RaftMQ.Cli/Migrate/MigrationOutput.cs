@@ -1,0 +1,123 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftMQ.Broker;
+using RaftMQ.Cli.Definitions;
+using RaftMQ.Cli.Terminal;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>The result of a run, as <c>--json</c> prints it.</summary>
+/// <param name="Moved">The messages that have moved, or would move.</param>
+/// <param name="MaybeTwice">The messages that were on their way when a connection failed.</param>
+internal sealed record MigrationReport(
+    bool DryRun, ImportReport Definitions, long Moved, long MaybeTwice, IReadOnlyList<MovedMessages> Queues,
+    IReadOnlyList<LeftMessages> Left, IReadOnlyList<string> Warnings, bool SourceIsEmpty);
+
+internal sealed record MovedMessages(string Vhost, string Queue, long Messages);
+
+/// <summary>Messages that stay at the source.</summary>
+/// <param name="Queue">Null for messages that are in no queue.</param>
+/// <param name="Messages">Null if the count is unknown.</param>
+internal sealed record LeftMessages(string? Vhost, string? Queue, string Kind, long? Messages, string Why);
+
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSerializable(typeof(MigrationReport))]
+internal sealed partial class MigrationJson : JsonSerializerContext;
+
+/// <summary>What <c>raftmq migrate</c> prints.</summary>
+/// <param name="output">Gets the results.</param>
+/// <param name="progress">Gets the progress.</param>
+/// <param name="isTerminal">Whether <paramref name="progress"/> is a terminal, where one line is replaced again and again.</param>
+internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bool isJson, bool isTerminal)
+{
+    private const string EraseLine = "\r\e[K";
+    private const int MaxQueuesShown = 20;
+
+    private static readonly TimeSpan PlainInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _writing = new();
+    private (long Moved, long Waiting, string? Problem) _shown;
+    private long _shownAt = Stopwatch.GetTimestamp();
+
+    public void Connected(RemoteBroker source, RemoteBroker target)
+    {
+        static string TextOf(RemoteBroker broker) =>
+            $"{broker.Product} {broker.Version} at {$"{broker.AmqpUrl}".TrimEnd('/')} and {$"{broker.HttpUrl}".TrimEnd('/')}";
+        Print($"from {TextOf(source)}");
+        Print($"to {TextOf(target)}");
+    }
+
+    public void Imported(ImportReport report) => Array.ForEach(DefinitionsCommand.TextOf(report).Split('\n'), Print);
+
+    public void Warn(string text) => Print($"warning: {text}");
+
+    public void Progress(long moved, long waiting, string? problem)
+    {
+        TimeSpan elapsed = Stopwatch.GetElapsedTime(_shownAt);
+        if (!isTerminal && (elapsed < PlainInterval || (moved, waiting, problem) == _shown))
+        {
+            return;
+        }
+
+        string line = $"moved {moved}, waiting {waiting}, {(moved - _shown.Moved) / elapsed.TotalSeconds:0}/s";
+        lock (_writing)
+        {
+            if (problem is not null && problem != _shown.Problem)
+            {
+                progress.WriteLine($"{(isTerminal ? EraseLine : "")}{Table.Printable(problem)}");
+            }
+
+            progress.Write(isTerminal ? EraseLine + line : line + "\n");
+        }
+
+        (_shown, _shownAt) = ((moved, waiting, problem), Stopwatch.GetTimestamp());
+    }
+
+    public void EndProgress() => progress.Write(isTerminal ? EraseLine : "");
+
+    public void Report(MigrationReport report)
+    {
+        if (isJson)
+        {
+            output.WriteLine(JsonSerializer.Serialize(report, MigrationJson.Default.MigrationReport));
+            return;
+        }
+
+        if (!report.Definitions.Accepted && !report.DryRun)
+        {
+            return;
+        }
+
+        string verb = report.DryRun ? "would move" : "moved";
+        foreach (MovedMessages queue in report.Queues.Count <= MaxQueuesShown ? report.Queues : [])
+        {
+            Print($"queue '{queue.Queue}' in vhost '{queue.Vhost}': {verb} {queue.Messages}");
+        }
+
+        foreach (LeftMessages left in report.Left)
+        {
+            string place = (left.Queue is null ? "" : $"queue '{left.Queue}' in ") + (left.Vhost is null ? "" : $"vhost '{left.Vhost}': ");
+            Print($"{(report.DryRun ? "would stay" : "left")}: {place}{left.Messages?.ToString(null, null) ?? "?"} {left.Kind}: {left.Why}");
+        }
+
+        Print($"{verb} {Plural.Of(report.Moved, "message")} of {Plural.Of(report.Queues.Count, "queue")}"
+            + (report.MaybeTwice > 0 ? $"; up to {report.MaybeTwice} may arrive twice, because a connection has failed" : "")
+            + (report.DryRun ? "; nothing was changed" : report.SourceIsEmpty ? "; nothing is left at the source" : ""));
+    }
+
+    private void Print(string line)
+    {
+        if (isJson || line.Length == 0)
+        {
+            return;
+        }
+
+        lock (_writing)
+        {
+            EndProgress();
+            output.WriteLine(Table.Printable(line));
+        }
+    }
+}

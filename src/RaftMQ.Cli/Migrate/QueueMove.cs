@@ -1,0 +1,379 @@
+using System.Diagnostics;
+using System.Text;
+using RabbitMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>What the moves of all queues share.</summary>
+/// <param name="MaxMessageBytes">The limit of the target.</param>
+/// <param name="Stop">Cancelled by Ctrl-C. The messages that have left the source are still moved.</param>
+internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, long MaxMessageBytes, CancellationToken Stop);
+
+/// <summary>Moves the messages of one queue. It acknowledges a message at the source only after the target has confirmed it.</summary>
+/// <param name="targetHost">The virtual host at the target.</param>
+/// <param name="isNative">Whether the queue is one of <c>/v1</c>, whose limit of bytes counts more than the bodies.</param>
+internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost, bool isNative)
+{
+    /// <summary>With fewer messages, a consumer saves no time.</summary>
+    private const int MinMessagesToSubscribe = 20;
+
+    /// <summary>Each failure of the source may count against a delivery limit, which is 20 by default.</summary>
+    private const int MaxSourceFailures = 3;
+
+    private const int MaxRememberedIds = 1_000_000;
+
+    private static readonly TimeSpan ConfirmTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ConfirmTimeoutAfterStop = TimeSpan.FromSeconds(10);
+
+    private readonly HashSet<string> _deduplicationIds = [];
+    private SourceQueue? _source;
+    private Space _space;
+    private bool _deduplicates;
+    private bool _expires;
+    private bool _hasLargeMessages;
+    private int _sourceFailures;
+    private string? _whyKept;
+    private string? _failure;
+
+    public ListedQueue Queue => queue;
+
+    public long Moved { get; private set; }
+
+    /// <summary>The messages that were on their way when a connection failed. The target may have them twice.</summary>
+    public long MaybeTwice { get; private set; }
+
+    /// <summary>The ready messages at the source, as far as known.</summary>
+    public long Ready { get; private set; } = queue.Ready ?? 0;
+
+    /// <summary>Whether messages went through an exchange of their own.</summary>
+    public bool UsesExchange { get; private set; }
+
+    /// <summary>Why messages do not move; null if nothing is in their way.</summary>
+    public string? Problem => _failure ?? _whyKept;
+
+    /// <summary>Whether the last pass has ended with a failure that may go away by itself, such as a lost connection.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>Whether another pass could only do harm.</summary>
+    private bool HasGivenUp { get; set; }
+
+    /// <summary>Moves the messages that wait now. A failure of a broker becomes <see cref="Problem"/>.</summary>
+    /// <param name="maxTime">The time after which other queues get their turn.</param>
+    public async Task PassAsync(TimeSpan maxTime)
+    {
+        if (HasGivenUp)
+        {
+            return;
+        }
+
+        (_failure, IsInterrupted) = (null, false);
+        try
+        {
+            do
+            {
+                await TryPassAsync(maxTime);
+            }
+            while (await ReleaseIfDoneAsync() && !context.Stop.IsCancellationRequested);
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            await FailAsync(failure);
+        }
+    }
+
+    /// <summary>Returns the messages that have not moved to the source.</summary>
+    public async Task CloseAsync()
+    {
+        await (_source?.CloseAsync() ?? Task.CompletedTask);
+        _source = null;
+    }
+
+    /// <summary>Finds out what a pass would meet, without receiving a message.</summary>
+    public async Task InspectAsync()
+    {
+        try
+        {
+            if (await CountAsync() is not { } counts || Ready == 0 || _failure is not null)
+            {
+                return;
+            }
+
+            if (await ReadTargetAsync() && _space.Messages < counts.MessageCount)
+            {
+                _failure = $"its queue at the target has space for only {_space.Messages} more";
+            }
+            else if (queue.Bytes / Math.Max(1, queue.Messages ?? 1) > context.MaxMessageBytes)
+            {
+                _failure = TooLarge();
+            }
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            _failure = RemoteBroker.TextOf(failure);
+        }
+    }
+
+    private string TooLarge() =>
+        $"a message is larger than the target's limit of {context.MaxMessageBytes} bytes; raise limits.maxMessageBytes";
+
+    private async Task<QueueDeclareOk?> CountAsync()
+    {
+        QueueDeclareOk? counts = await context.Source.CountAsync(queue.VirtualHost, queue.Name);
+        Ready = counts?.MessageCount ?? 0;
+        if (Ready > 0 && counts!.ConsumerCount > 0 && (queue.IsAutoDelete || queue.HasSingleConsumer))
+        {
+            _failure = $"the queue {(queue.IsAutoDelete ? "is auto-delete" : "has a single active consumer")}, "
+                + "and its consumer is still connected to the source";
+        }
+
+        return counts;
+    }
+
+    /// <returns>Whether the queue exists at the target.</returns>
+    private async Task<bool> ReadTargetAsync()
+    {
+        string path = $"v1/queues/{Uri.EscapeDataString(queue.Name)}?vhost={Uri.EscapeDataString(targetHost)}";
+        if (await context.Target.GetAsync(path, CancellationToken.None) is not { } state || state["settings"] is not { } settings)
+        {
+            return false;
+        }
+
+        // A full queue would drop its oldest messages, or refuse a message and accept a later one.
+        _space = new Space(
+            Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - (long)state["ready"]! - (long)state["delayed"]!),
+            ((long?)settings["maxBytes"] ?? long.MaxValue) - (long)state["bytes"]!);
+        (_deduplicates, _expires) = ((long?)settings["deduplicationWindowMs"] > 0, (long?)settings["expiresUnusedMs"] > 0);
+        return true;
+    }
+
+    private async Task TryPassAsync(TimeSpan maxTime)
+    {
+        if (_source is { IsOpen: false })
+        {
+            (_source, _whyKept) = (null, null);
+        }
+
+        if (_expires && Moved > 0)
+        {
+            // Publishing is no use of a queue, so the queue could expire with the moved messages.
+            await context.Target.CountAsync(targetHost, queue.Name);
+        }
+
+        if (await CountAsync() is not { } counts || _failure is not null || (Ready == 0 && _source?.HasWaiting != true))
+        {
+            return;
+        }
+
+        if (!await ReadTargetAsync())
+        {
+            _failure = "the queue does not exist at the target";
+            return;
+        }
+
+        var target = new TargetQueue(await context.Target.OpenChannelAsync(targetHost, hasConfirms: true), queue.Name);
+        try
+        {
+            _source ??= new SourceQueue(await context.Source.OpenChannelAsync(queue.VirtualHost), queue.Name);
+            await PumpAsync(_source, target, hasOtherConsumers: counts.ConsumerCount > 0, maxTime);
+            await SettleAsync(_source, target, () => target.InFlight == 0);
+            _failure = target.Refusal is { } refusal ? $"the target: {refusal}" : _failure;
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure) && _source is { IsOpen: true })
+        {
+            // The target has failed. Confirms may have arrived before that.
+            await SettleAsync(_source, target, () => true);
+            throw;
+        }
+        finally
+        {
+            MaybeTwice += target.InFlight;
+            UsesExchange |= target.UsesExchange;
+            foreach (TakenMessage message in target.Unconfirmed)
+            {
+                _source!.PutBack(message with { IsRepeated = true });
+            }
+
+            await target.CloseAsync();
+        }
+    }
+
+    private async Task PumpAsync(SourceQueue source, TargetQueue target, bool hasOtherConsumers, TimeSpan maxTime)
+    {
+        long began = Stopwatch.GetTimestamp();
+        long wanted = Ready;
+
+        // A consumer would delete an auto-delete queue when it ends, and other consumers may be exclusive.
+        bool maySubscribe = !queue.IsAutoDelete && !hasOtherConsumers && !_hasLargeMessages && _space.IsUnlimited;
+        for (long taken = 0; target.Refusal is null; taken++)
+        {
+            bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
+                && Stopwatch.GetElapsedTime(began) < maxTime;
+
+            // The first message, from basic.get, tells the size of the messages.
+            bool isWorthIt = maySubscribe && taken > 0 && wanted - taken >= MinMessagesToSubscribe && _whyKept is null;
+            if (mayAsk && !source.IsSubscribed && !source.HasWaiting && !source.HasOverflowed && (queue.RefusesGet || isWorthIt))
+            {
+                await source.SubscribeAsync(isCareful: !maySubscribe);
+            }
+
+            // A consumer gets more messages only after acknowledgements.
+            await SettleAsync(source, target, () => !source.IsSubscribed || source.HasWaiting || target.InFlight == 0);
+            bool wasSubscribed = source.IsSubscribed;
+            if (await source.TakeAsync(mayAsk) is not { } message)
+            {
+                if (wasSubscribed && mayAsk && !queue.RefusesGet)
+                {
+                    continue;
+                }
+
+                _failure = _space.Messages == 0 && Ready > target.InFlight ? Full() : null;
+                return;
+            }
+
+            if (!await SendAsync(source, target, message))
+            {
+                return;
+            }
+        }
+    }
+
+    private static string Full() => "its queue at the target is full; consume there, or raise its limit";
+
+    /// <returns>Whether more messages may follow.</returns>
+    private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, TakenMessage message)
+    {
+        source.PutBack(message);
+        long bytes = message.Body.Length
+            + (isNative ? ((IAmqpWriteable)message.Properties).GetRequiredBufferSize() + Space.NameBytes(message, queue) : 0);
+        if (_space.Messages == 0 || bytes > _space.Bytes)
+        {
+            _failure = Full();
+            return false;
+        }
+
+        await SettleAsync(source, target, () => target.HasSpaceFor(message));
+        if (target.Refusal is not null)
+        {
+            return false;
+        }
+
+        await source.TakeAsync(mayAsk: false);
+        if (!message.IsRepeated && WhyToKeep(message) is { } why)
+        {
+            // The message stays unacknowledged until the end, so that the messages behind it can move.
+            _whyKept = why;
+            return true;
+        }
+
+        _space = new Space(_space.Messages - 1, _space.Bytes - bytes);
+        await target.SendAsync(message);
+        return true;
+    }
+
+    /// <summary>Why the target would refuse, drop or change a message; null if it would not.</summary>
+    private string? WhyToKeep(TakenMessage message)
+    {
+        BasicProperties properties = message.Properties;
+        IDictionary<string, object?> headers = properties.Headers ?? new Dictionary<string, object?>();
+        string?[] texts =
+        [
+            message.RoutingKey, properties.ContentType, properties.ContentEncoding, properties.CorrelationId, properties.ReplyTo,
+            properties.MessageId, properties.Type, properties.AppId, properties.ClusterId, .. headers.Keys,
+        ];
+        if (_deduplicationIds.Count >= MaxRememberedIds)
+        {
+            _deduplicationIds.Clear();
+        }
+
+        return message.Body.Length > context.MaxMessageBytes ? TooLarge()
+            : texts.Any(text => text?.Contains('\uFFFD') == true)
+                ? "a property of a message is not UTF-8, and would change; move such messages with a shovel"
+            : headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] })
+                ? "a message has a header CC or BCC that is not a list, which AMQP does not allow"
+            : _deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
+                && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}")
+                ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
+            : null;
+    }
+
+    /// <summary>Acknowledges the confirmed messages, and waits for more confirms until a condition holds.</summary>
+    private async Task SettleAsync(SourceQueue source, TargetQueue target, Func<bool> isDone)
+    {
+        long waitingSince = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            foreach (TakenMessage message in target.TakeConfirmed().ToList())
+            {
+                (Moved, Ready, _sourceFailures) = (Moved + 1, Math.Max(0, Ready - 1), 0);
+                await source.AcknowledgeAsync(message);
+            }
+
+            if (isDone())
+            {
+                return;
+            }
+
+            // A blocked target stores the paused messages later. Giving up would make duplicates of them.
+            bool isStopping = context.Stop.IsCancellationRequested;
+            if (await target.WaitAsync(TimeSpan.FromSeconds(1)) || (context.Target.Blocked is not null && !isStopping))
+            {
+                waitingSince = Stopwatch.GetTimestamp();
+            }
+            else if (Stopwatch.GetElapsedTime(waitingSince) > (isStopping ? ConfirmTimeoutAfterStop : ConfirmTimeout))
+            {
+                throw new CommandFailedException(
+                    ExitCode.ClusterRefused, $"the target confirms nothing{(context.Target.Blocked is { } why ? $": {why}" : "")}");
+            }
+        }
+    }
+
+    /// <summary>Closes the channel at the source, unless it has messages that must wait.</summary>
+    /// <returns>Whether the pass has ended early, and must be repeated.</returns>
+    private async Task<bool> ReleaseIfDoneAsync()
+    {
+        if (_source is null)
+        {
+            return false;
+        }
+
+        await _source.UnsubscribeAsync();
+        bool hasOverflowed = _source.HasOverflowed && _failure is null;
+        if (hasOverflowed || (!_source.HasWaiting && !_source.IsSubscribed && _whyKept is null))
+        {
+            await CloseAsync();
+            (_hasLargeMessages, _whyKept) = (_hasLargeMessages || hasOverflowed, null);
+        }
+
+        return hasOverflowed;
+    }
+
+    private async Task FailAsync(Exception failure)
+    {
+        _failure = RemoteBroker.TextOf(failure);
+        _sourceFailures += _source is { IsOpen: false } ? 1 : 0;
+        bool isRefusal = RemoteBroker.CodeOf(failure) is Constants.AccessRefused or Constants.PreconditionFailed
+            || (failure as CommandFailedException)?.ExitCode == ExitCode.AccessRefused;
+        HasGivenUp = isRefusal || _sourceFailures >= MaxSourceFailures;
+        IsInterrupted = !HasGivenUp;
+        try
+        {
+            await (HasGivenUp ? CloseAsync() : _source?.UnsubscribeAsync() ?? Task.CompletedTask);
+        }
+        catch (Exception lost) when (RemoteBroker.IsRemote(lost))
+        {
+            // The next pass finds the channel closed.
+        }
+    }
+
+    /// <summary>What the queue at the target can still take.</summary>
+    private readonly record struct Space(long Messages, long Bytes)
+    {
+        public bool IsUnlimited => Math.Min(Messages, Bytes) > long.MaxValue / 2;
+
+        /// <summary>At least the bytes that a native queue counts for the exchange, the routing key and their lengths.</summary>
+        public static int NameBytes(TakenMessage message, ListedQueue queue) => 5 + Encoding.UTF8.GetByteCount(
+            message.RoutingKey == queue.Name && message is { Exchange: "", Properties.Headers: null } ? queue.Name
+                : TargetQueue.ExchangePrefix + queue.Name + message.RoutingKey);
+    }
+}

@@ -1,0 +1,188 @@
+using System.Threading.Channels;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RabbitMQ.Client.Exceptions;
+
+namespace RaftMQ.Cli.Migrate;
+
+/// <summary>A message that was received from the source and is not acknowledged yet.</summary>
+internal sealed record TakenMessage(ulong Tag, string Exchange, string RoutingKey, BasicProperties Properties, byte[] Body)
+{
+    /// <summary>Whether the message was sent before, without a confirm.</summary>
+    public bool IsRepeated { get; init; }
+}
+
+/// <summary>
+/// Receives the messages of one queue in order, on a channel of its own. A message that cannot be sent yet waits here, and is
+/// not returned to the source, because each return counts against the delivery limit of a quorum queue.
+/// </summary>
+internal sealed class SourceQueue(IChannel channel, string name)
+{
+    /// <summary>The most messages of a queue that are on their way.</summary>
+    public const int WindowMessages = 256;
+
+    /// <summary>The most bytes of a queue that wait for their confirm, unless a single message is larger.</summary>
+    public const int WindowBytes = 4 * 1024 * 1024;
+
+    /// <summary>The most bytes that wait here. A prefetch limits only the count, and messages may suddenly be larger.</summary>
+    private const int MaxWaitingBytes = 16 * WindowBytes;
+
+    /// <summary>A consumer that gets nothing for so long has emptied the queue.</summary>
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(2);
+
+    private readonly Stack<TakenMessage> _front = [];
+    private Subscription? _subscription;
+    private int _largestBytes = 1;
+
+    public bool IsOpen => channel.IsOpen;
+
+    /// <summary>Whether messages are still with the consumer, or may be on their way to it.</summary>
+    public bool IsSubscribed => _subscription is not null;
+
+    /// <summary>Whether deliveries were dropped to bound the memory. Only closing the channel brings them back.</summary>
+    public bool HasOverflowed { get; private set; }
+
+    /// <summary>Whether <see cref="TakeAsync"/> returns a message at once.</summary>
+    public bool HasWaiting => _front.Count > 0 || _subscription?.Messages.Reader.Count > 0;
+
+    /// <summary>The prefetch with which messages of the sizes seen so far fill one window.</summary>
+    private ushort Prefetch => (ushort)Math.Clamp(WindowBytes / _largestBytes, 1, WindowMessages);
+
+    /// <summary>Returns the next message; null if there is none.</summary>
+    /// <param name="mayAsk">False to get only messages that have left the source already.</param>
+    public async Task<TakenMessage?> TakeAsync(bool mayAsk)
+    {
+        if (_front.TryPop(out TakenMessage? message))
+        {
+            return message;
+        }
+
+        if (_subscription is { } subscription)
+        {
+            message = await ReceiveAsync(subscription, mayAsk && subscription.Prefetch <= 2 * Prefetch);
+        }
+        else if (mayAsk && !HasOverflowed && await channel.BasicGetAsync(name, autoAck: false) is { } got)
+        {
+            message = new(got.DeliveryTag, got.Exchange, got.RoutingKey, new(got.BasicProperties), got.Body.ToArray());
+        }
+
+        _largestBytes = Math.Max(_largestBytes, message?.Body.Length ?? 0);
+        return message;
+    }
+
+    /// <summary>Makes a message the next one again.</summary>
+    public void PutBack(TakenMessage message) => _front.Push(message);
+
+    /// <summary>Starts a consumer, which is faster than <c>basic.get</c>.</summary>
+    /// <param name="isCareful">Whether to receive one message at a time.</param>
+    public async Task SubscribeAsync(bool isCareful)
+    {
+        var subscription = new Subscription(channel, isCareful ? (ushort)1 : Prefetch);
+        await channel.BasicQosAsync(0, subscription.Prefetch, global: false);
+        subscription.Tag = await channel.BasicConsumeAsync(name, autoAck: false, subscription);
+        _subscription = subscription;
+    }
+
+    /// <summary>Cancels the consumer. Its deliveries can still be taken.</summary>
+    public async Task UnsubscribeAsync()
+    {
+        if (_subscription is { Tag: { } tag } subscription)
+        {
+            subscription.Tag = null;
+            await channel.BasicCancelAsync(tag);
+        }
+    }
+
+    public ValueTask AcknowledgeAsync(TakenMessage message) => channel.BasicAckAsync(message.Tag, multiple: false);
+
+    /// <summary>Closes the channel. The source then has processed all acknowledgements, and takes the other messages back.</summary>
+    public async Task CloseAsync()
+    {
+        try
+        {
+            if (channel.IsOpen)
+            {
+                // This request goes through the queue, after the acknowledgements that a quorum queue's channel may still hold.
+                await channel.QueueDeclarePassiveAsync(name);
+                await channel.CloseAsync();
+            }
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            // The queue or the connection is gone.
+        }
+    }
+
+    private async Task<TakenMessage?> ReceiveAsync(Subscription subscription, bool mayAsk)
+    {
+        ChannelReader<TakenMessage> messages = subscription.Messages.Reader;
+        if (!mayAsk || subscription.HasOverflowed)
+        {
+            await UnsubscribeAsync();
+        }
+
+        while (true)
+        {
+            if (messages.TryRead(out TakenMessage? message))
+            {
+                Interlocked.Add(ref subscription.WaitingBytes, -message.Body.Length);
+                return message;
+            }
+
+            if (messages.Completion.IsCompleted)
+            {
+                (_subscription, HasOverflowed) = (null, subscription.HasOverflowed);
+                return channel.CloseReason is { } reason ? throw new AlreadyClosedException(reason) : null;
+            }
+
+            try
+            {
+                await messages.WaitToReadAsync().AsTask().WaitAsync(IdleTime);
+            }
+            catch (TimeoutException) when (subscription.Tag is not null)
+            {
+                await UnsubscribeAsync();
+            }
+        }
+    }
+
+    private sealed class Subscription(IChannel channel, ushort prefetch) : AsyncDefaultBasicConsumer(channel)
+    {
+        public long WaitingBytes;
+
+        public Channel<TakenMessage> Messages { get; } = System.Threading.Channels.Channel.CreateUnbounded<TakenMessage>();
+
+        public ushort Prefetch => prefetch;
+
+        /// <summary>Null after the cancellation.</summary>
+        public string? Tag { get; set; }
+
+        public bool HasOverflowed { get; private set; }
+
+        public override Task HandleBasicDeliverAsync(
+            string consumerTag, ulong deliveryTag, bool redelivered, string exchange, string routingKey,
+            IReadOnlyBasicProperties properties, ReadOnlyMemory<byte> body, CancellationToken cancellationToken = default)
+        {
+            HasOverflowed |= Interlocked.Read(ref WaitingBytes) > MaxWaitingBytes;
+            if (!HasOverflowed)
+            {
+                Interlocked.Add(ref WaitingBytes, body.Length);
+                Messages.Writer.TryWrite(new(deliveryTag, exchange, routingKey, new(properties), body.ToArray()));
+            }
+
+            return Task.CompletedTask;
+        }
+
+        public override Task HandleBasicCancelOkAsync(string consumerTag, CancellationToken cancellationToken = default) => EndAsync();
+
+        public override Task HandleBasicCancelAsync(string consumerTag, CancellationToken cancellationToken = default)
+        {
+            Tag = null;
+            return EndAsync();
+        }
+
+        public override Task HandleChannelShutdownAsync(object channel, ShutdownEventArgs reason) => EndAsync();
+
+        private Task<bool> EndAsync() => Task.FromResult(Messages.Writer.TryComplete());
+    }
+}
