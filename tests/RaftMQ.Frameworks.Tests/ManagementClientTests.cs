@@ -55,6 +55,11 @@ public sealed class ManagementClientTests
         (await client.GetOverviewAsync()).ObjectTotals!.Connections.ShouldBe(1);
         (await client.GetNodesAsync()).ShouldHaveSingleItem().Running.ShouldBeTrue();
         (await client.GetChannelsAsync()).ShouldHaveSingleItem().Number.ShouldBe(1);
+        string queue = (await channel.QueueDeclareAsync()).QueueName;
+        string tag = await channel.BasicConsumeAsync(queue, autoAck: false, new AsyncDefaultBasicConsumer(channel));
+        Consumer consumer = (await client.GetConsumersAsync()).ShouldHaveSingleItem();
+        (consumer.ConsumerTag, consumer.Queue.Name, consumer.ChannelDetails!.Number).ShouldBe((tag, queue, 1));
+        (await client.GetQueueAsync("/", queue)).ConsumerDetails!.ShouldHaveSingleItem().AckRequired.ShouldBeTrue();
         await client.CloseConnectionAsync((await client.GetConnectionsAsync()).Single().Name);
 
         await TestCluster.EventuallyAsync(() => !connection.IsOpen);

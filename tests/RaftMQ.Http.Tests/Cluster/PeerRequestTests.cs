@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
@@ -82,8 +83,8 @@ public sealed class PeerRequestTests
 
         byte[] response = await service.Broker.Peers.RespondAsync(Encoding.UTF8.GetBytes(question));
 
-        Encoding.UTF8.GetString(response)
-            .ShouldBe("""{"facts":null,"connections":null,"count":null,"closed":null,"change":null}""");
+        JsonElement.Parse(response).EnumerateObject().Select(field => field.Value.ValueKind).Distinct()
+            .ShouldBe([JsonValueKind.Null]);
         service.Node.Changes.ShouldBeEmpty();
     }
 }

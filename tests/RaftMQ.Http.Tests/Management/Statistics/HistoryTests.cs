@@ -121,6 +121,17 @@ public sealed class HistoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_snapshot_keeps_that_a_consumer_does_not_acknowledge()
+    {
+        await SubmitAsync(new Subscribe(QueueName.Of("jobs"), Consumer: 1, Session: 1, Prefetch: 5) { AutoAck = true });
+
+        Http.Node.InstallSnapshot();
+
+        await PublishAsync(2);
+        (await Http.Get(Jobs)).Json.Show("message_stats.deliver", "message_stats.deliver_no_ack").ShouldBe("0 2");
+    }
+
+    [Fact]
     public async Task Samples_are_five_seconds_apart_for_ten_minutes_and_a_minute_apart_for_an_hour()
     {
         for (int i = 0; i < 800; i++)
