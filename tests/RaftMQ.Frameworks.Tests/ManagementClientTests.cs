@@ -1,3 +1,4 @@
+using System.Reflection;
 using EasyNetQ.Management.Client;
 using EasyNetQ.Management.Client.Model;
 using Microsoft.AspNetCore.Builder;
@@ -63,6 +64,57 @@ public sealed class ManagementClientTests
         await client.CloseConnectionAsync((await client.GetConnectionsAsync()).Single().Name);
 
         await TestCluster.EventuallyAsync(() => !connection.IsOpen);
+    }
+
+    /// <summary>The test finds the calls by reflection, so that it also covers the calls of a newer client.</summary>
+    [Fact]
+    public async Task Every_reading_call_of_the_client_works()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        await using WebApplication http = await ListenAsync(cluster);
+        using var client = new ManagementClient(new Uri(http.Urls.First()), "guest", "guest");
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await client.CreateUserAsync("a", UserInfo.ByPassword("password"));
+        await client.CreatePermissionAsync("/", "a", new PermissionInfo());
+        await client.CreateExchangeAsync("/", "a", new ExchangeInfo("topic"));
+        await client.CreateQueueAsync("/", "a", new QueueInfo());
+        await client.CreateQueueBindingAsync("/", "a", "a", new BindingInfo("#"));
+        await client.CreatePolicyAsync(new Policy("a", "a", new PolicyDefinition(MaxLength: 5), Vhost: "/"));
+        await channel.BasicConsumeAsync("a", autoAck: false, new AsyncDefaultBasicConsumer(channel));
+        Channel listed = (await client.GetChannelsAsync()).Single();
+        MethodInfo[] calls =
+            [.. typeof(IManagementClient).GetMethods().Where(call => call.Name.StartsWith("Get", StringComparison.Ordinal))];
+
+        List<string> failures = [];
+        foreach (MethodInfo call in calls)
+        {
+            Exception? failure =
+                await Record.ExceptionAsync(() => (Task)call.Invoke(client, [.. call.GetParameters().Select(ValueOf)])!);
+
+            // No shovel or parameter has the name that the test asks for.
+            bool isAbsent = call.Name is "GetShovelAsync" or "GetShovelStatusAsync" or "GetParameterAsync";
+            bool isNotFound = failure is UnexpectedHttpStatusCodeException { StatusCode: System.Net.HttpStatusCode.NotFound };
+            if (isAbsent ? !isNotFound : failure is not null)
+            {
+                failures.Add($"{call}: {failure?.Message}");
+            }
+        }
+
+        failures.ShouldBeEmpty();
+        calls.Length.ShouldBeGreaterThan(40);
+
+        object? ValueOf(ParameterInfo parameter) => parameter switch
+        {
+            { Name: "vhostName" } => "/",
+            { Name: "connectionName" } => listed.ConnectionDetails!.Name,
+            { Name: "channelName" } => listed.Name,
+            _ when parameter.ParameterType == typeof(string) => "a",
+            _ when parameter.ParameterType == typeof(PageCriteria) => new PageCriteria(1, 10),
+            _ when parameter.ParameterType == typeof(GetMessagesFromQueueInfo) =>
+                new GetMessagesFromQueueInfo(1, AckMode.AckRequeueTrue),
+            _ => Type.Missing,
+        };
     }
 
     /// <summary>The HTTP port of the first node.</summary>
