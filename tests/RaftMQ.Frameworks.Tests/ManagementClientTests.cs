@@ -83,29 +83,41 @@ public sealed class ManagementClientTests
         await client.CreatePolicyAsync(new Policy("a", "a", new PolicyDefinition(MaxLength: 5), Vhost: "/"));
         await channel.BasicConsumeAsync("a", autoAck: false, new AsyncDefaultBasicConsumer(channel));
         Channel listed = (await client.GetChannelsAsync()).Single();
+
+        // The overloads that take an object instead of its name only call the other overloads.
+        Type[] known = [typeof(IManagementClient), typeof(string), typeof(PageCriteria), typeof(GetMessagesFromQueueInfo)];
         MethodInfo[] calls =
-            [.. typeof(IManagementClient).GetMethods().Where(call => call.Name.StartsWith("Get", StringComparison.Ordinal))];
+        [
+            .. typeof(IManagementClient).Assembly.GetExportedTypes().Where(type => type.IsAbstract && type.IsSealed)
+                .SelectMany(type => type.GetMethods())
+                .Where(call => call.GetParameters().FirstOrDefault()?.ParameterType == typeof(IManagementClient))
+                .Where(call => call.Name.StartsWith("Get", StringComparison.Ordinal))
+                .Where(call => call.ReturnType.IsAssignableTo(typeof(Task)))
+                .Where(call => call.GetParameters().All(each => each.IsOptional || known.Contains(each.ParameterType))),
+        ];
 
         List<string> failures = [];
         foreach (MethodInfo call in calls)
         {
             Exception? failure =
-                await Record.ExceptionAsync(() => (Task)call.Invoke(client, [.. call.GetParameters().Select(ValueOf)])!);
+                await Record.ExceptionAsync(() => (Task)call.Invoke(null, [.. call.GetParameters().Select(ValueOf)])!);
 
-            // No shovel or parameter has the name that the test asks for.
-            bool isAbsent = call.Name is "GetShovelAsync" or "GetShovelStatusAsync" or "GetParameterAsync";
+            // No shovel, upstream or parameter has the name that the test asks for.
+            bool isAbsent = call.Name
+                is "GetShovelAsync" or "GetShovelStatusAsync" or "GetParameterAsync" or "GetFederationUpstreamAsync";
             bool isNotFound = failure is UnexpectedHttpStatusCodeException { StatusCode: System.Net.HttpStatusCode.NotFound };
             if (isAbsent ? !isNotFound : failure is not null)
             {
-                failures.Add($"{call}: {failure?.Message}");
+                failures.Add($"{call.Name}({call.GetParameters().Length}): {failure?.Message}");
             }
         }
 
-        failures.ShouldBeEmpty();
+        string.Join('\n', failures).ShouldBeEmpty();
         calls.Length.ShouldBeGreaterThan(40);
 
         object? ValueOf(ParameterInfo parameter) => parameter switch
         {
+            { Position: 0 } => client,
             { Name: "vhostName" } => "/",
             { Name: "connectionName" } => listed.ConnectionDetails!.Name,
             { Name: "channelName" } => listed.Name,
