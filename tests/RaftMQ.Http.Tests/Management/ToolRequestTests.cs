@@ -24,6 +24,11 @@ public sealed class ToolRequestTests
     public async Task Telegraf_gathers_the_overview_the_queues_and_the_exchanges()
     {
         await using Service service = await StartAsync();
+        service.Node.Status = service.Node.Status with { IsCaughtUp = true };
+        using IDisposable history = service.Broker.StartHistory();
+        await Eventually.TrueAsync(
+            async () => (await service.Get("/api/queues")).Body.Contains("publish_details", StringComparison.Ordinal),
+            () => "the node has no rates");
 
         JsonElement overview = (await service.Get("/api/overview")).Json;
         Read(overview.GetProperty("queue_totals"), "messages messages_ready messages_unacknowledged").ShouldBe("1 1 0");
@@ -37,7 +42,9 @@ public sealed class ToolRequestTests
         JsonElement queue = (await service.Get("/api/queues")).Json[0];
         Read(queue, "name vhost node type durable auto_delete consumers messages messages_ready messages_unacknowledged")
             .ShouldBe("jobs / raftmq@1 classic True False 0 1 1 0");
-        queue.GetProperty("message_bytes").GetInt64().ShouldBeGreaterThanOrEqualTo(4);
+        Read(queue, "message_bytes message_bytes_ready message_bytes_unacknowledged message_bytes_persistent")
+            .ShouldBe("4 4 0 4");
+        queue.GetProperty("memory").GetInt64().ShouldBePositive();
         Read(queue.GetProperty("message_stats"), "publish ack deliver_get").ShouldBe("1 0 0");
         foreach (string rate in "publish ack deliver deliver_get redeliver".Split(' '))
         {
