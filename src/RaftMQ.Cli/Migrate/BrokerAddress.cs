@@ -89,7 +89,7 @@ internal sealed class BrokerAddress
             && url is { Scheme: "amqp" or "amqps" or "http" or "https", Host.Length: > 0, Query: "" }
             && !(url.AbsolutePath + url.Fragment).Contains('@')
             ? url
-            : throw Wrong($"{option} is not a URL such as amqp://user:password@host:5672/vhost or http://user:password@host:15672; "
+            : throw Wrong($"{option} is not a URL such as amqp://user:password@host/vhost or http://user:password@host:15672; "
                 + "use no query, and percent-encode the characters @ / ? # in a password or a name");
 
     /// <summary>Keeps the path, because RabbitMQ may have a <c>management.path_prefix</c>.</summary>

@@ -27,6 +27,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         Keep(document, (list, item) => !_copied.Contains(list + item.ToJsonString()));
         string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
         List<ImportNote> notes = await KeepUsersOfTargetAsync(document, cancellation);
+        notes.AddRange(KeepOwnPermissions(document));
         Rename(document);
 
         using ApiClient api = target.CreateApiClient();
@@ -65,7 +66,8 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
                 _ => $"{item["vhost"]}" == host,
             });
             _ = Items(document, "vhosts").FirstOrDefault()
-                ?? throw new CommandFailedException(ExitCode.Configuration, $"--from: {source.HttpUrl} has no virtual host '{host}'");
+                ?? throw new CommandFailedException(
+                    ExitCode.Configuration, $"--from: {source.HttpUrl} has no virtual host '{host}'");
         }
 
         Keep(document, (list, item) => list switch
@@ -93,7 +95,23 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
                 && !(hasSameLogin && $"{user["name"]}" == source.Address.User)).Select(user => $"{user["name"]}"),
         ];
         Keep(document, (list, item) => list != "users" || !existing.ContainsKey($"{item["name"]}"));
-        return [.. different.Select(user => new ImportNote("user", user, "exists at the target, and keeps its password and its tags there"))];
+        return [.. different.Select(
+            user => new ImportNote("user", user, "exists at the target, and keeps its password and its tags there"))];
+    }
+
+    /// <summary>Leaves out the permissions that would keep this command from publishing at the target.</summary>
+    private ImportNote[] KeepOwnPermissions(JsonObject document)
+    {
+        bool Restricts(string list, JsonObject item) => $"{item["user"]}" == target.Address.User && (list == "topic_permissions"
+            || (list == "permissions" && $"{item["configure"]} {item["write"]} {item["read"]}" != ".* .* .*"));
+        ImportNote[] notes =
+        [
+            .. ListsOf(document).SelectMany(list => Items(document, list.Name).Where(item => Restricts(list.Name, item)))
+                .Select(item => new ImportNote(
+                    "permission", target.Address.User, "is not copied, as it would restrict this command", $"{item["vhost"]}")),
+        ];
+        Keep(document, (list, item) => !Restricts(list, item));
+        return notes;
     }
 
     private void Rename(JsonObject document)

@@ -46,7 +46,8 @@ internal sealed class ListedQueue(JsonObject json)
     public long? DeliveryLimit { get; } = Count(json["delivery_limit"] ?? Setting(json, "delivery-limit"));
 
     /// <summary>Returns a number of at least 0; null for anything else.</summary>
-    public static long? Count(JsonNode? node) => node is JsonValue value && value.TryGetValue(out long count) && count >= 0 ? count : null;
+    public static long? Count(JsonNode? node) =>
+        node is JsonValue value && value.TryGetValue(out long count) && count >= 0 ? count : null;
 
     public override string ToString() => $"queue '{Name}' in vhost '{VirtualHost}'";
 

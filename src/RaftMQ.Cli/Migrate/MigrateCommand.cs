@@ -17,7 +17,8 @@ internal sealed class MigrateCommand
         HelpName = "NAME",
     };
 
-    private readonly Option<string[]> _queues = new("--queue") { Description = "Only this queue. Can be repeated.", HelpName = "NAME" };
+    private readonly Option<string[]> _queues =
+        new("--queue") { Description = "Only this queue. Can be repeated.", HelpName = "NAME" };
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
         Description = "Report what would be refused, differ or stay behind, and change nothing.",
@@ -28,7 +29,8 @@ internal sealed class MigrateCommand
         Description = "Leave out what RaftMQ does not have, such as shovels and streams, instead of refusing.",
     };
 
-    private readonly Option<bool> _follow = new("--follow") { Description = "Go on moving new messages and queues, until Ctrl-C." };
+    private readonly Option<bool> _follow =
+        new("--follow") { Description = "Go on moving new messages and queues, until Ctrl-C." };
     private readonly Option<bool> _allowInsecure = new("--allow-insecure")
     {
         Description = $"Send passwords to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
@@ -42,8 +44,8 @@ internal sealed class MigrateCommand
             "raftmq migrate --from amqp://127.0.0.1:5672 --to amqp://127.0.0.1:6672 --dry-run")
         {
             migrate._from.Urls, migrate._to.Urls, migrate._host, migrate._queues, migrate._dryRun, migrate._skip, migrate._follow,
-            migrate._json, migrate._from.PasswordFile, migrate._to.PasswordFile, migrate._from.Authorities, migrate._to.Authorities,
-            migrate._allowInsecure,
+            migrate._json, migrate._from.PasswordFile, migrate._to.PasswordFile, migrate._from.Authorities,
+            migrate._to.Authorities, migrate._allowInsecure,
         };
         command.SetAction((arguments, _) => migrate.RunAsync(arguments));
         return command;
@@ -58,7 +60,8 @@ internal sealed class MigrateCommand
             "the definitions are refused, and nothing was changed; " + (report.Definitions.Problems.All(note => note.Unsupported)
                 ? "add --skip-unsupported to move the rest" : "correct them at the source, or choose with --vhost and --queue")),
         { Left.Count: > 0 } => throw new CommandFailedException(
-            ExitCode.MessagesLeft, $"messages {(report.DryRun ? "would stay" : "are left")} at the source; the report says which, and why"),
+            ExitCode.MessagesLeft,
+            $"messages {(report.DryRun ? "would stay" : "are left")} at the source; the report says which, and why"),
         _ => ExitCode.Ok.Value,
     };
 
@@ -85,8 +88,10 @@ internal sealed class MigrateCommand
     private MigrationOptions OptionsOf(ParseResult arguments, string? hostOfSource, string? hostOfTarget)
     {
         string? host = arguments.GetValue(_host) ?? hostOfSource;
-        return (hostOfSource ?? host) != host ? throw Wrong($"--from names the virtual host '{hostOfSource}', and --vhost '{host}'; omit one")
-            : host is null && hostOfTarget is not null ? throw Wrong("--to names a virtual host, and --from does not; add --vhost NAME")
+        return (hostOfSource ?? host) != host
+            ? throw Wrong($"--from names the virtual host '{hostOfSource}', and --vhost '{host}'; omit one")
+            : host is null && hostOfTarget is not null
+                ? throw Wrong("--to names a virtual host, and --from does not; add --vhost NAME")
             : arguments.GetValue(_dryRun) && arguments.GetValue(_follow) ? throw Wrong("--dry-run moves nothing; omit --follow")
             : new MigrationOptions
             {
@@ -127,7 +132,8 @@ internal sealed class MigrateCommand
             arguments.GetValue(Authorities) is { } file ? ClientFiles.ReadAuthorities(file) : null);
 
         private string PasswordOf(string user, string? file) => file is not null ? SecretFile.FirstLineOf(file, PasswordFile.Name)
-            : ClientVariables.Read(passwordVariable) ?? (user == "guest" ? user : PasswordPrompt.Ask($"password of {user} for {name}: "))
+            : ClientVariables.Read(passwordVariable)
+                ?? (user == "guest" ? user : PasswordPrompt.Ask($"password of {user} for {name}: "))
                 ?? throw Wrong($"{name}: the password of {user} is missing; set {passwordVariable}, or use {PasswordFile.Name}");
     }
 }

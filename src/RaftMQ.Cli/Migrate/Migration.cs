@@ -31,7 +31,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     /// <summary>The number of queues that move at the same time.</summary>
     private const int Parallelism = 8;
 
-    /// <summary>Messages may arrive during a round, for example as dead letters. Only <c>--follow</c> waits for all of them.</summary>
+    /// <summary>Messages may arrive during a round, for example as dead letters.</summary>
     private const int MaxRounds = 5;
 
     private const int MaxNamesShown = 5;
@@ -163,7 +163,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             QueueMove? stuck = Array.Find(moves, move => move.Problem is not null);
             output.Progress(
                 moves.Sum(move => move.Moved), moves.Sum(move => move.Ready),
-                target.Blocked is { } why ? $"the target pauses publishers: {why}" : stuck is null ? null : $"{stuck.Queue}: {stuck.Problem}");
+                target.Blocked is { } why ? $"the target pauses publishers: {why}"
+                    : stuck is null ? null : $"{stuck.Queue}: {stuck.Problem}");
         }
 
         output.EndProgress();
@@ -196,7 +197,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
             // Polling thousands of empty queues must not keep the source busy.
             TimeSpan pause = hasMoved ? TimeSpan.Zero : RoundInterval + Stopwatch.GetElapsedTime(began);
-            await Task.Delay(pause < ListInterval ? pause : ListInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause < ListInterval ? pause : ListInterval, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -215,10 +217,10 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             }
 
             // Forget the queues that have come and gone without a message, such as those for replies.
-            HashSet<(string, string)> existing = [.. queues.Select(queue => queue.Key)];
-            foreach (QueueMove move in _current.Where(move => move is { Moved: 0, Problem: null } && !existing.Contains(move.Queue.Key)))
+            IEnumerable<QueueMove> unused = _current.Where(move => move is { Moved: 0, Problem: null });
+            foreach ((string, string) key in unused.Select(move => move.Queue.Key).Except(queues.Select(queue => queue.Key)))
             {
-                _moves.Remove(move.Queue.Key);
+                _moves.Remove(key);
             }
 
             Track([]);
@@ -250,7 +252,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
         catch (CommandFailedException failure)
         {
-            left.Add(new LeftMessages(options.VirtualHost, null, "unknown", null, $"the source cannot be counted: {failure.Message}"));
+            left.Add(new(options.VirtualHost, null, "unknown", null, $"the source cannot be counted: {failure.Message}"));
         }
 
         MovedMessages[] moved =
@@ -270,7 +272,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         if (!queue.CanMove)
         {
             return [queue.IsStream ? Left("stream", queue.Messages, "RaftMQ has no streams")
-                : Left("exclusive", queue.Messages + queue.Delayed, "only the connection that has declared the queue can read it")];
+                : Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it")];
         }
 
         long ready;

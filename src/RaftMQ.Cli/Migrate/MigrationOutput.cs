@@ -29,7 +29,7 @@ internal sealed partial class MigrationJson : JsonSerializerContext;
 /// <summary>What <c>raftmq migrate</c> prints.</summary>
 /// <param name="output">Gets the results.</param>
 /// <param name="progress">Gets the progress.</param>
-/// <param name="isTerminal">Whether <paramref name="progress"/> is a terminal, where one line is replaced again and again.</param>
+/// <param name="isTerminal">Whether <paramref name="progress"/> is a terminal, where one line is replaced.</param>
 internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bool isJson, bool isTerminal)
 {
     private const string EraseLine = "\r\e[K";
@@ -98,8 +98,10 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
 
         foreach (LeftMessages left in report.Left)
         {
-            string place = (left.Queue is null ? "" : $"queue '{left.Queue}' in ") + (left.Vhost is null ? "" : $"vhost '{left.Vhost}': ");
-            Print($"{(report.DryRun ? "would stay" : "left")}: {place}{left.Messages?.ToString(null, null) ?? "?"} {left.Kind}: {left.Why}");
+            string place = (left.Queue is null ? "" : $"queue '{left.Queue}' in ")
+                + (left.Vhost is null ? "" : $"vhost '{left.Vhost}': ");
+            string count = left.Messages is { } messages ? $"{messages}" : "an unknown number";
+            Print($"{(report.DryRun ? "would stay" : "left")}: {place}{count} ({left.Kind}): {left.Why}");
         }
 
         Print($"{verb} {Plural.Of(report.Moved, "message")} of {Plural.Of(report.Queues.Count, "queue")}"

@@ -10,7 +10,7 @@ namespace RaftMQ.Cli.Migrate;
 /// <param name="Stop">Cancelled by Ctrl-C. The messages that have left the source are still moved.</param>
 internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, long MaxMessageBytes, CancellationToken Stop);
 
-/// <summary>Moves the messages of one queue. It acknowledges a message at the source only after the target has confirmed it.</summary>
+/// <summary>Moves the messages of one queue. It acknowledges a message only after the target has confirmed it.</summary>
 /// <param name="targetHost">The virtual host at the target.</param>
 /// <param name="isNative">Whether the queue is one of <c>/v1</c>, whose limit of bytes counts more than the bodies.</param>
 internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost, bool isNative)
@@ -121,7 +121,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     {
         QueueDeclareOk? counts = await context.Source.CountAsync(queue.VirtualHost, queue.Name);
         Ready = counts?.MessageCount ?? 0;
-        if (Ready > 0 && counts!.ConsumerCount > 0 && (queue.IsAutoDelete || queue.HasSingleConsumer))
+
+        // A quorum queue also counts our own cancelled consumer, while its channel has messages.
+        if (_source is null && Ready > 0 && counts!.ConsumerCount > 0 && (queue.IsAutoDelete || queue.HasSingleConsumer))
         {
             _failure = $"the queue {(queue.IsAutoDelete ? "is auto-delete" : "has a single active consumer")}, "
                 + "and its consumer is still connected to the source";
@@ -171,11 +173,12 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             return;
         }
 
+        long movedBefore = Moved;
         var target = new TargetQueue(await context.Target.OpenChannelAsync(targetHost, hasConfirms: true), queue.Name);
         try
         {
             _source ??= new SourceQueue(await context.Source.OpenChannelAsync(queue.VirtualHost), queue.Name);
-            await PumpAsync(_source, target, hasOtherConsumers: counts.ConsumerCount > 0, maxTime);
+            await PumpAsync(_source, target, mayHaveExclusiveConsumer: counts.ConsumerCount > 0 && !queue.IsQuorum, maxTime);
             await SettleAsync(_source, target, () => target.InFlight == 0);
             _failure = target.Refusal is { } refusal ? $"the target: {refusal}" : _failure;
         }
@@ -187,7 +190,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
         finally
         {
-            MaybeTwice += target.InFlight;
+            // A lost source may also have missed the last acknowledgements.
+            MaybeTwice += _source is { IsOpen: false }
+                ? Math.Min(Moved - movedBefore + target.InFlight, SourceQueue.WindowMessages)
+                : target.InFlight;
             UsesExchange |= target.UsesExchange;
             foreach (TakenMessage message in target.Unconfirmed)
             {
@@ -198,20 +204,21 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
     }
 
-    private async Task PumpAsync(SourceQueue source, TargetQueue target, bool hasOtherConsumers, TimeSpan maxTime)
+    private async Task PumpAsync(SourceQueue source, TargetQueue target, bool mayHaveExclusiveConsumer, TimeSpan maxTime)
     {
         long began = Stopwatch.GetTimestamp();
         long wanted = Ready;
+        bool hasMore = false;
 
-        // A consumer would delete an auto-delete queue when it ends, and other consumers may be exclusive.
-        bool maySubscribe = !queue.IsAutoDelete && !hasOtherConsumers && !_hasLargeMessages && _space.IsUnlimited;
+        // A consumer would delete an auto-delete queue when it ends.
+        bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _space.IsUnlimited;
         for (long taken = 0; target.Refusal is null; taken++)
         {
             bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
                 && Stopwatch.GetElapsedTime(began) < maxTime;
 
-            // The first message, from basic.get, tells the size of the messages.
-            bool isWorthIt = maySubscribe && taken > 0 && wanted - taken >= MinMessagesToSubscribe && _whyKept is null;
+            // A message from basic.get comes first. It shows that the count is still right, and how large the messages are.
+            bool isWorthIt = maySubscribe && hasMore && wanted - taken >= MinMessagesToSubscribe && _whyKept is null;
             if (mayAsk && !source.IsSubscribed && !source.HasWaiting && !source.HasOverflowed && (queue.RefusesGet || isWorthIt))
             {
                 await source.SubscribeAsync(isCareful: !maySubscribe);
@@ -220,7 +227,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             // A consumer gets more messages only after acknowledgements.
             await SettleAsync(source, target, () => !source.IsSubscribed || source.HasWaiting || target.InFlight == 0);
             bool wasSubscribed = source.IsSubscribed;
-            if (await source.TakeAsync(mayAsk) is not { } message)
+            TakenMessage? message = await source.TakeAsync(mayAsk);
+            hasMore = message is not null;
+            if (message is null)
             {
                 if (wasSubscribed && mayAsk && !queue.RefusesGet)
                 {
@@ -323,7 +332,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             else if (Stopwatch.GetElapsedTime(waitingSince) > (isStopping ? ConfirmTimeoutAfterStop : ConfirmTimeout))
             {
                 throw new CommandFailedException(
-                    ExitCode.ClusterRefused, $"the target confirms nothing{(context.Target.Blocked is { } why ? $": {why}" : "")}");
+                    ExitCode.ClusterRefused,
+                    $"the target confirms nothing{(context.Target.Blocked is { } why ? $": {why}" : "")}");
             }
         }
     }

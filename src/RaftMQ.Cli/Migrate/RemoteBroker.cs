@@ -89,8 +89,10 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             }
         }
 
-        string advice = address.HttpUrls.Count == 0 ? $"; if the management API has another address, add {address.Option} http://HOST:PORT"
-            : address.AmqpUrls.Count == 0 && Cluster.Length > 0 ? $"; if AMQP has another address, add {address.Option} amqp://HOST:PORT"
+        string advice = address.HttpUrls.Count == 0
+            ? $"; if the management API has another address, add {address.Option} http://HOST:PORT"
+            : address.AmqpUrls.Count == 0 && Cluster.Length > 0
+                ? $"; if AMQP has another address, add {address.Option} amqp://HOST:PORT"
             : "";
         CommandFailedException? clear = failures.Find(failure => failure.ExitCode != ExitCode.ClusterRefused);
         throw new CommandFailedException(
@@ -108,7 +110,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         {
             try
             {
-                if (i > 0 && $"{(await GetAsync(urls[i], "api/overview", cancellation) as JsonObject)?["cluster_name"]}" != Cluster)
+                JsonObject? overview = i == 0 ? null : await GetAsync(urls[i], "api/overview", cancellation) as JsonObject;
+                if (i > 0 && $"{overview?["cluster_name"]}" != Cluster)
                 {
                     throw Failed($"{urls[i]} belongs to another cluster");
                 }
@@ -138,7 +141,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         // The library's tracking of confirms would add a header to each message.
         link => link.Connection!.CreateChannelAsync(new(hasConfirms, publisherConfirmationTrackingEnabled: false)));
 
-    /// <summary>Reads the current counts of a queue, which the statistics of RabbitMQ are not. Renews its <c>x-expires</c>.</summary>
+    /// <summary>Reads the counts of a queue without the lag of RabbitMQ's statistics. Renews its <c>x-expires</c>.</summary>
     /// <returns>Null if the queue does not exist.</returns>
     public Task<QueueDeclareOk?> CountAsync(string virtualHost, string queue) => UseAsync(virtualHost, async link =>
     {
@@ -215,7 +218,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         {
             _amqpUrls = [.. candidates.Concat(Ports(usesTls ? "amqp/ssl" : "amqp")
                 .Select(port => BrokerAddress.WithPort(url, usesTls ? "amqps" : "amqp", port))).Distinct()];
-            await UseAsync("/", Task.FromResult);
+            await UseAsync(await PermittedHostAsync(virtualHost, cancellation), Task.FromResult);
             return;
         }
 
@@ -253,7 +256,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
                 _amqpUrls = [.. address.AmqpUrls.Prepend(url).Distinct()];
                 return;
             }
-            catch (OperationInterruptedException refused) when (CodeOf(refused) is Constants.AccessRefused or Constants.PreconditionFailed)
+            catch (OperationInterruptedException refused) when (
+                CodeOf(refused) is Constants.AccessRefused or Constants.PreconditionFailed)
             {
                 // The user may not declare a queue. The cluster name has matched.
                 return;
@@ -345,7 +349,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
                 code = lacksPermission ? ExitCode.AccessRefused : code;
                 failures.Add(lacksPermission
                     ? $"{address.User} has no permission in the virtual host '{virtualHost}'; "
-                        + $"run rabbitmqctl set_permissions -p '{virtualHost}' {address.User} '.*' '.*' '.*'"
+                        + (IsRaftMq ? $"run raftmq user set {address.User} --all --vhost '{virtualHost}'"
+                            : $"run rabbitmqctl set_permissions -p '{virtualHost}' {address.User} '.*' '.*' '.*'")
                     : $"cannot connect to {url}: {TextOf(failure)}");
             }
         }

@@ -95,7 +95,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
     public ValueTask AcknowledgeAsync(TakenMessage message) => channel.BasicAckAsync(message.Tag, multiple: false);
 
-    /// <summary>Closes the channel. The source then has processed all acknowledgements, and takes the other messages back.</summary>
+    /// <summary>Closes the channel. The source takes the unacknowledged messages back.</summary>
     public async Task CloseAsync()
     {
         try
@@ -173,7 +173,8 @@ internal sealed class SourceQueue(IChannel channel, string name)
             return Task.CompletedTask;
         }
 
-        public override Task HandleBasicCancelOkAsync(string consumerTag, CancellationToken cancellationToken = default) => EndAsync();
+        public override Task HandleBasicCancelOkAsync(string consumerTag, CancellationToken cancellationToken = default) =>
+            EndAsync();
 
         public override Task HandleBasicCancelAsync(string consumerTag, CancellationToken cancellationToken = default)
         {

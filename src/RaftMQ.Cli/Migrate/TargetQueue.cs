@@ -23,7 +23,7 @@ internal sealed class TargetQueue
     private long _sentBytes;
     private string? _exchange;
 
-    /// <summary>Set by a <c>basic.return</c>. The confirm that follows a returned message does not mean that it is stored.</summary>
+    /// <summary>Set by a <c>basic.return</c>. A returned message gets a confirm, too, but is not stored.</summary>
     private string? _returned;
 
     /// <param name="channel">A new channel with confirms.</param>
@@ -31,7 +31,8 @@ internal sealed class TargetQueue
     {
         (_channel, _name) = (channel, name);
         channel.BasicReturnAsync += (_, _) => Task.FromResult(_returned = "the queue does not exist there");
-        channel.BasicAcksAsync += (_, ack) => Task.FromResult(_results.Writer.TryWrite((ack.DeliveryTag, ack.Multiple, _returned)));
+        channel.BasicAcksAsync += (_, ack) =>
+            Task.FromResult(_results.Writer.TryWrite((ack.DeliveryTag, ack.Multiple, _returned)));
         channel.BasicNacksAsync += (_, nack) =>
             Task.FromResult(_results.Writer.TryWrite((nack.DeliveryTag, nack.Multiple, "it has refused a message (basic.nack)")));
         channel.ChannelShutdownAsync += (_, _) => Task.FromResult(_results.Writer.TryComplete());
@@ -46,13 +47,15 @@ internal sealed class TargetQueue
     public bool UsesExchange => _exchange is not null;
 
     /// <summary>The messages without a confirm, the newest first.</summary>
-    public IEnumerable<TakenMessage> Unconfirmed => _sent.Concat(_refused).OrderByDescending(each => each.Key).Select(each => each.Value);
+    public IEnumerable<TakenMessage> Unconfirmed =>
+        _sent.Concat(_refused).OrderByDescending(each => each.Key).Select(each => each.Value);
 
     /// <summary>
     /// Whether the window has space for a message. A repeated message goes alone: if it fails again, it takes no others along.
     /// </summary>
     public bool HasSpaceFor(TakenMessage message) => _sent.Count == 0
-        || (!message.IsRepeated && _sent.Count < SourceQueue.WindowMessages && _sentBytes + message.Body.Length <= SourceQueue.WindowBytes);
+        || (!message.IsRepeated && _sent.Count < SourceQueue.WindowMessages
+            && _sentBytes + message.Body.Length <= SourceQueue.WindowBytes);
 
     /// <summary>
     /// Publishes a message with its routing key. Its own exchange could route it to further queues, and so could the default
@@ -103,7 +106,8 @@ internal sealed class TargetQueue
         using var limit = new CancellationTokenSource(time);
         try
         {
-            return await _results.Reader.WaitToReadAsync(limit.Token) ? true : throw new AlreadyClosedException(_channel.CloseReason!);
+            return await _results.Reader.WaitToReadAsync(limit.Token) ? true
+                : throw new AlreadyClosedException(_channel.CloseReason!);
         }
         catch (OperationCanceledException)
         {

@@ -30,7 +30,9 @@ public sealed class EncryptedBackupTests : NodeProcessTestBase
         byte[] bytes = await File.ReadAllBytesAsync(backup, Cancelled);
         output.ShouldContain($" bytes, encrypted; to restore it: raftmq restore {backup} ");
         Encoding.Latin1.GetString(bytes).ShouldNotContain(Message);
-        (await File.ReadAllTextAsync($"/proc/{node.Id}/maps", Cancelled)).ShouldNotContain("BouncyCastle");
+        string loaded = await File.ReadAllTextAsync($"/proc/{node.Id}/maps", Cancelled);
+        loaded.ShouldNotContain("BouncyCastle");
+        loaded.ShouldNotContain("RabbitMQ.Client");
         await Stop(node);
         await EndOf(node);
         Directory.Delete(data, recursive: true);

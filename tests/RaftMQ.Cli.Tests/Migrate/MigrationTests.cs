@@ -1,0 +1,190 @@
+using System.Text;
+using RabbitMQ.Client;
+using RaftMQ.Cli.Migrate;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Operations;
+
+namespace RaftMQ.Cli.Tests.Migrate;
+
+/// <summary><c>raftmq migrate</c> from one cluster in this process to another.</summary>
+public sealed class MigrationTests : IAsyncLifetime
+{
+    private TestBroker _source = null!;
+    private TestBroker _target = null!;
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() =>
+        (_source, _target) = (await TestBroker.StartAsync(), await TestBroker.StartAsync());
+
+    public async ValueTask DisposeAsync()
+    {
+        await _source.DisposeAsync();
+        await _target.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Messages_move_in_order_and_an_auto_delete_queue_survives()
+    {
+        await _source.FillAsync("jobs", Numbers(300));
+        await _source.FillAsync("short", Numbers(30), isAutoDelete: true);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Moved, report.SourceIsEmpty).ShouldBe((330, true));
+        (await _target.TakeAllAsync("jobs")).ShouldBe(Numbers(300));
+        (await _target.TakeAllAsync("short")).ShouldBe(Numbers(30));
+        (await _source.CountAsync("short", "ready")).ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_message_is_not_acknowledged_before_its_confirm_and_is_sent_again_after_a_lost_connection()
+    {
+        await _source.FillAsync("jobs", []);
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(async () => await _target.CountAsync("jobs", "ready") == 0, () => "no queue");
+        var pause = new TaskCompletionSource();
+        _target.Cluster.Queues.Pause = pause.Task;
+
+        await _source.FillAsync("jobs", ["a"]);
+        await Eventually.TrueAsync(() => _target.Cluster.Queues.Submitted.Contains(OperationKind.Publish), () => "no publish");
+
+        // The target drops the paused publish. An early acknowledgement would have lost the message.
+        (await _source.CountAsync("jobs", "held")).ShouldBe(1);
+        _target.Cluster.Queues.IsRefusing = true;
+        pause.SetResult();
+        await Eventually.TrueAsync(() => _target.Cluster.Queues.Refused > 0, () => "no refusal");
+        _source.Cluster.Queues.Settles.ShouldBe(0);
+        _target.Cluster.Queues.IsRefusing = false;
+
+        await Eventually.TrueAsync(async () => await _target.CountAsync("jobs", "ready") == 1, () => "it was not sent again");
+        await stop.CancelAsync();
+        (await running).SourceIsEmpty.ShouldBeTrue();
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a"]);
+    }
+
+    [Fact]
+    public async Task A_virtual_host_moves_with_its_users_and_a_message_keeps_its_sender_and_its_routing_key()
+    {
+        await _source.SendAsync("PUT", "api/vhosts/shop");
+        await _source.SendAsync("PUT", "api/users/alice", """{"password":"of-alice","tags":""}""");
+        await _source.SendAsync("PUT", "api/users/bob", """{"password":"of-bob-1","tags":""}""");
+        await _source.SendAsync("PUT", "api/permissions/shop/alice", """{"configure":".*","write":".*","read":".*"}""");
+        IChannel channel = await _source.OpenAsync("shop", "alice", "of-alice");
+        await channel.QueueDeclareAsync("a", true, false, false, cancellationToken: Cancelled);
+        await channel.QueueDeclareAsync("b", true, false, false, cancellationToken: Cancelled);
+        var properties =
+            new BasicProperties { UserId = "alice", Headers = new Dictionary<string, object?> { ["CC"] = new[] { "b" } } };
+        await channel.BasicPublishAsync("", "a", false, properties, "x"u8.ToArray(), Cancelled);
+        await channel.QueueDeclarePassiveAsync("b", Cancelled);
+
+        (await RunAsync(new() { VirtualHost = "shop", TargetHost = "store" })).Moved.ShouldBe(2);
+
+        IChannel moved = await _target.OpenAsync("store", "alice", "of-alice");
+        BasicGetResult copy = (await moved.BasicGetAsync("b", autoAck: true, Cancelled)).ShouldNotBeNull();
+        (copy.RoutingKey, copy.BasicProperties.UserId, copy.MessageCount).ShouldBe(("a", "alice", 0u));
+        copy.BasicProperties.Headers!.Keys.ShouldBe(["CC"]);
+        (await moved.MessageCountAsync("a", Cancelled)).ShouldBe(1u);
+        (await _target.GetAsync("api/users/bob")).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task The_user_of_the_command_keeps_its_password_and_its_permissions()
+    {
+        await _source.SendAsync("PUT", "api/users/admin", """{"password":"of-source","tags":"administrator"}""");
+        await _target.SendAsync("PUT", "api/users/admin", """{"password":"of-target","tags":"administrator"}""");
+        await _source.SendAsync("PUT", "api/permissions/%2F/admin", """{"configure":"","write":"","read":""}""");
+        await _target.SendAsync("PUT", "api/permissions/%2F/admin", """{"configure":".*","write":".*","read":".*"}""");
+        await _source.FillAsync("jobs", ["a"]);
+
+        MigrationReport report = await RunAsync(to: [_target.AmqpUrl.Replace("//", "//admin:of-target@"), _target.HttpUrl]);
+
+        report.Moved.ShouldBe(1);
+        report.Definitions.Warnings.Where(note => note.Name == "admin").Select(note => note.Kind)
+            .ShouldBe(["user", "permission"]);
+        (await _target.OpenAsync("/", "admin", "of-target")).IsOpen.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_full_queue_of_the_target_drops_nothing()
+    {
+        await _source.FillAsync("jobs", Numbers(3), new() { ["x-max-length"] = 3 });
+        await _target.FillAsync("jobs", ["old"], new() { ["x-max-length"] = 3 });
+
+        LeftMessages left = (await RunAsync()).Left.ShouldHaveSingleItem();
+
+        (left.Kind, left.Messages).ShouldBe(("ready", 1));
+        left.Why.ShouldContain("full");
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["old", "0", "1"]);
+    }
+
+    [Fact]
+    public async Task Messages_that_cannot_move_are_named()
+    {
+        await _target.SendAsync("PATCH", "v1/cluster/limits", """{"maxMessageBytes":2048}""");
+        await _source.FillAsync("jobs", ["held", new string('x', 3000), "small"]);
+        IChannel channel = await _source.OpenAsync();
+        await channel.BasicGetAsync("jobs", autoAck: false, Cancelled);
+        await channel.QueueDeclareAsync("own", cancellationToken: Cancelled);
+        await channel.BasicPublishAsync("", "own", Encoding.UTF8.GetBytes("x"), Cancelled);
+        await channel.QueueDeclarePassiveAsync("own", Cancelled);
+        await _source.SendAsync("PUT", "v1/queues/native", """{"maxFailures":3}""");
+        await _source.SendAsync("POST", "v1/queues/native/messages", """{"body":"x","delayMs":600000}""");
+
+        MigrationReport report = await RunAsync();
+
+        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}")
+            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "native 1 delayed", "own 1 exclusive"], ignoreOrder: true);
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["small"]);
+        ((int?)(await _target.GetAsync("v1/queues/native"))?["settings"]?["maxFailures"]).ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task A_dry_run_changes_nothing()
+    {
+        await _source.FillAsync("jobs", Numbers(3));
+
+        (await RunAsync(new() { IsDryRun = true })).Moved.ShouldBe(3);
+
+        (await _source.CountAsync("jobs", "ready"), await _target.CountAsync("jobs", "ready")).ShouldBe((3, null));
+    }
+
+    [CiFact]
+    public async Task Following_moves_a_new_queue_and_stops_without_duplicates()
+    {
+        await _source.FillAsync("first", ["a"]);
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(async () => await _target.CountAsync("first", "ready") == 1, () => "nothing has moved");
+
+        await _source.FillAsync("later", Numbers(5000));
+        await Eventually.TrueAsync(async () => await _target.CountAsync("later", "ready") > 0, () => "the new queue is missing");
+        await stop.CancelAsync();
+        await running;
+
+        (await _source.CountAsync("later", "ready") + await _target.CountAsync("later", "ready")).ShouldBe(5000);
+    }
+
+    [Fact]
+    public async Task The_same_cluster_and_ports_of_different_clusters_are_refused()
+    {
+        (await Should.ThrowAsync<CommandFailedException>(RunAsync(to: [_source.AmqpUrl, _source.HttpUrl])))
+            .Message.ShouldContain("same cluster");
+        (await Should.ThrowAsync<CommandFailedException>(RunAsync(to: [_source.AmqpUrl, _target.HttpUrl])))
+            .Message.ShouldContain("another broker");
+    }
+
+    private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
+
+    private async Task<MigrationReport> RunAsync(
+        MigrationOptions? options = null, string[]? to = null, CancellationTokenSource? stop = null)
+    {
+        await using var source =
+            new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, _source.HttpUrl], user => user));
+        await using var target =
+            new RemoteBroker(BrokerAddress.Parse("--to", to ?? [_target.AmqpUrl, _target.HttpUrl], user => user));
+        var output = new MigrationOutput(TextWriter.Null, TextWriter.Null, isJson: false, isTerminal: false);
+        return await new Migration(source, target, options ?? new(), output).RunAsync(stop?.Token ?? Cancelled);
+    }
+}
