@@ -12,7 +12,7 @@ public sealed partial class MessageBroker
     /// </summary>
     public Task Setup { internal get; init; } = Task.CompletedTask;
 
-    /// <summary>Creates the first accounts, if they are missing, and opens a session in which the node may do everything.</summary>
+    /// <summary>Creates the missing first accounts, and opens a session in which the node may do everything.</summary>
     /// <returns>The session, and whether the cluster had users before, so that the first user was not created.</returns>
     /// <exception cref="ProblemException">The cluster is unavailable or full.</exception>
     public async Task<(BrokerSession Session, bool FoundUsers)> BeginSetupAsync(CancellationToken cancellation)

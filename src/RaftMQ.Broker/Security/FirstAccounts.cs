@@ -46,7 +46,7 @@ internal sealed class FirstAccounts(IQueueService queues, AccessOptions options,
 
     private volatile bool _isDone = options is { FirstUser: null, FirstVirtualHost: null, AdminPasswordHash: null };
 
-    /// <summary>Whether the cluster had users already, so that the first user and the first virtual host were not needed.</summary>
+    /// <summary>Whether the cluster had users already, so that the first user was not created.</summary>
     public bool FoundUsers { get; private set; }
 
     /// <summary>Runs the steps that are missing.</summary>

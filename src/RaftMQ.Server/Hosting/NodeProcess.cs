@@ -78,7 +78,6 @@ internal static partial class NodeProcess
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
             plan.ListenersOf(Protocol.Http), connections, UseApi, logs, shared is null ? null : shared.Route, ports);
-        ListenLog.Write(logger, plan, plan.Listeners[0]);
 
         var amqp = new AmqpHandler(
             broker,
@@ -94,9 +93,11 @@ internal static partial class NodeProcess
             },
             logs.CreateLogger("RaftMQ.Amqp"));
         await using AmqpListener amqpListener = await AmqpListener.StartAsync(plan, amqp, ports, logs);
-        foreach (Listener optional in plan.Listeners.Skip(1))
+
+        // Log the ports only now: while one of them is in use, the start is repeated every second.
+        foreach (Listener open in plan.Listeners)
         {
-            ListenLog.Write(logger, plan, optional);
+            ListenLog.Write(logger, plan, open);
         }
 
         using StatusSocket? status = plan.StatusSocket is null ? null

@@ -11,7 +11,7 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisposable
 {
-    /// <summary>How often an import runs if other clients or nodes change the cluster between its validation and its end.</summary>
+    /// <summary>How often an import runs if other nodes change the cluster between its validation and its end.</summary>
     private const int MaxImports = 3;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);

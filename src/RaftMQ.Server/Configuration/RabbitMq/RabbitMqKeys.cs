@@ -51,7 +51,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         }
     }
 
-    /// <summary>The value of a variable. An empty variable counts as missing: Compose makes one from an unset <c>${X}</c>.</summary>
+    /// <summary>The value of a variable. Null if it is empty, which Compose makes of an unset <c>${X}</c>.</summary>
     public string? TakeVariable(string name)
     {
         _takenVariables.Add(name);
@@ -64,7 +64,6 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         ? throw new ConfigurationException(key, $"RabbitMQ's configuration refers to the variable {variable}, which is not set")
         : _keys.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
-    /// <inheritdoc cref="Peek"/>
     /// <summary>Removes a key, and returns its value; null if it is missing or empty.</summary>
     public string? Take(string key)
     {
@@ -132,7 +131,8 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     {
         if (Directory.Exists(file))
         {
-            warnings.Add($"{file} is ignored, because it is a folder; Docker creates one if the mounted file is missing on the host");
+            warnings.Add(
+                $"{file} is ignored, because it is a folder; Docker creates one if the mounted file is missing on the host");
         }
         else if (File.Exists(file))
         {
@@ -168,7 +168,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
             {
                 string key = match.Groups["key"].Value;
                 _unsetVariables.Remove(key);
-                _keys[key] = Reference().Replace(match.Groups["value"].Value.TrimEnd(), each => Resolve(key, each.Groups[1].Value));
+                _keys[key] = Reference().Replace(match.Groups["value"].Value, each => Resolve(key, each.Groups[1].Value));
             }
             else if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is ["include", var pattern])
             {
@@ -262,7 +262,7 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
         }
     }
 
-    [GeneratedRegex(@"^(?<key>[^\s=#]+)\s*=\s*(?:'(?<value>[^']*)'\s*(?:#.*)?$|(?<value>[^#]*))")]
+    [GeneratedRegex(@"^(?<key>[^\s=#]+)\s*=\s*(?:'(?<value>[^']*)'\s*(?:#.*)?$|(?<value>[^#]*?)\s*(?:#|$))")]
     private static partial Regex KeyAndValue();
 
     [GeneratedRegex(@"\$\(([^()\s]+)\)")]

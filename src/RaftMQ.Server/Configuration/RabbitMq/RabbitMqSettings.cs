@@ -94,7 +94,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         return Uri.CheckHostName(host) != UriHostNameType.Unknown
             && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0
                 ? new HostPort(host, port)
-                : throw new ConfigurationException(place, "this is neither a port from 1 to 65535 nor an address with such a port");
+                : throw new ConfigurationException(place, "this is neither a port from 1 to 65535 nor an address with a port");
     }
 
     private FirstUser Checked(FirstUser user)
@@ -112,12 +112,13 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             : throw new ConfigurationException("default_user_tags", $"the tags have more than {byte.MaxValue} bytes");
     }
 
-    /// <summary>Takes one value of the default user from its variable, from the file that a variable names, or from its key.</summary>
+    /// <summary>Takes a value of the default user from its variable, from a file that a variable names, or from its key.</summary>
     private string? TakeDefault(string part)
     {
         (string key, string variable) = ("default_" + part, "RABBITMQ_DEFAULT_" + part.ToUpperInvariant());
         (string source, string? value) = keys.TakeVariable(variable) is { } text ? (variable, text)
-            : keys.TakeVariable(variable + "_FILE") is { } file ? (variable + "_FILE", RabbitMqKeys.ReadText(file).TrimEnd('\r', '\n'))
+            : keys.TakeVariable(variable + "_FILE") is { } file
+                ? (variable + "_FILE", RabbitMqKeys.ReadText(file).TrimEnd('\r', '\n'))
             : (key, keys.Take(key));
         if (value is "" || (source == key && value?.StartsWith("encrypted:", StringComparison.Ordinal) == true))
         {
@@ -219,15 +220,15 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             return configuration;
         }
 
-        HostPort address = AddressOf(
-            $"{host ?? ServeDefaults.AllAddresses}:{port ?? $"{ServeDefaults.UsualPort(ListenerKind.Management, hasTls)}"}", group);
+        port ??= $"{ServeDefaults.UsualPort(ListenerKind.Management, hasTls)}";
+        HostPort address = AddressOf($"{host ?? ServeDefaults.AllAddresses}:{port}", group);
 
         // The client port serves the management API, too. So a restriction of the address must hold for both ports.
         bool isClientOpen = IsOpen(configuration, ListenerKind.Client) && configuration.Members.Count == 0;
         HostPort client = address with { Port = ListenerKind.Client.ExamplePort };
         if (!isClientOpen && !ServeDefaults.IsWildcard(address.Host))
         {
-            warnings.Add($"SECURITY: {group}.ip does not restrict the port of clientListen, which serves the management API, too");
+            warnings.Add($"SECURITY: {group}.ip does not restrict clientListen, which serves the management API, too");
         }
 
         configuration = isClientOpen && !ServeDefaults.IsWildcard(address.Host)
@@ -236,14 +237,14 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             : configuration.With(ListenerKind.Management, address);
     }
 
-    /// <summary>Applies a lower limit. A higher one is reported as ignored, because the default is as high as memory allows.</summary>
+    /// <summary>Applies a lower limit. A higher one is ignored, because the default is as high as the memory allows.</summary>
     private ServeConfiguration WithMessageSize(ServeConfiguration configuration)
     {
         const string Key = "max_message_size";
         var setting = (NumberSetting)Settings.Find("limits.maxMessageBytes")!;
         long usual = setting.Get(new ServeConfiguration());
-        if (setting.Get(configuration) != usual
-            || !long.TryParse(keys.Peek(Key), CultureInfo.InvariantCulture, out long bytes) || bytes < setting.Min || bytes > usual)
+        if (setting.Get(configuration) != usual || !long.TryParse(keys.Peek(Key), CultureInfo.InvariantCulture, out long bytes)
+            || bytes < setting.Min || bytes > usual)
         {
             return configuration;
         }
@@ -258,7 +259,8 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         if (keys.Take(Backend)?.EndsWith("https", StringComparison.Ordinal) == true)
         {
             throw new ConfigurationException(
-                Backend, $"RaftMQ does not download definitions; mount the file, and set {Setting.VariableOf(StartDefinitions.PathKey)}");
+                Backend,
+                $"RaftMQ does not download definitions; mount the file, and set {Setting.VariableOf(StartDefinitions.PathKey)}");
         }
 
         string[] names = ["definitions.local.path", "load_definitions", "management.load_definitions"];

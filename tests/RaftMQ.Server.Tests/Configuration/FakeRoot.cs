@@ -1,0 +1,32 @@
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Server.Tests.Configuration;
+
+/// <summary>A temporary folder that stands for the file system of a container.</summary>
+internal sealed class FakeRoot : IDisposable
+{
+    public const string Container = "RAFTMQ_CONTAINER=true";
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftmq-test-");
+
+    public string PathOf(string path) => Path.Combine(_folder.FullName, path);
+
+    /// <summary>Writes a file. In its text, <c>ROOT</c> stands for this folder.</summary>
+    public void Write(string path, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(PathOf(path))!);
+        File.WriteAllText(PathOf(path), Rooted(text));
+    }
+
+    /// <summary>Loads the configuration of a node without a file. A variable has the form <c>NAME=value</c>.</summary>
+    public LoadedConfiguration Load(params string[] variables) => LoadFile(null, variables);
+
+    public LoadedConfiguration LoadFile(string? path, params string[] variables) => ServeConfigurationLoader.Load(
+        path is null ? null : PathOf(path),
+        variables.Select(each => Rooted(each).Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]),
+        root: _folder.FullName);
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    private string Rooted(string text) => text.Replace("ROOT", _folder.FullName, StringComparison.Ordinal);
+}

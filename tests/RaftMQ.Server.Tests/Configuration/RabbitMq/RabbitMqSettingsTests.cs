@@ -1,0 +1,144 @@
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
+using static RaftMQ.Server.Tests.Configuration.FakeRoot;
+
+namespace RaftMQ.Server.Tests.Configuration.RabbitMq;
+
+/// <summary>What a container makes of the files, the variables and the volume of RabbitMQ.</summary>
+public sealed class RabbitMqSettingsTests : IDisposable
+{
+    private const string Conf = "etc/rabbitmq/rabbitmq.conf";
+    private const string Arguments = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=";
+
+    private readonly FakeRoot _root = new();
+
+    public void Dispose() => _root.Dispose();
+
+    [Theory]
+    [InlineData(Conf, "\uFEFF# c\r\nmanagement.load_definitions=ROOT/d.json # c\r\n")]
+    [InlineData(Conf, "load_definitions = \"$(RABBITMQ_X)/d.json\"", "RABBITMQ_X=ROOT")]
+    [InlineData("etc/rabbitmq/conf.d/9.conf", "definitions.import_backend = local_filesystem\ndefinitions.local.path = ROOT")]
+    [InlineData("etc/rabbitmq/rabbitmq.config", "%% [\n[{rabbitmq_management, [{load_definitions, \"ROOT/d.json\"}]}].")]
+    [InlineData("etc/rabbitmq/advanced.config", "[{rabbit, [{definitions, [{local_path, <<\"ROOT/d.json\">>}]}]}].")]
+    [InlineData(Conf, "[\n{rabbit, [{load_definitions, \"ROOT/d.json\"} % c\n]}].")]
+    [InlineData("my.conf", "load_definitions = ROOT/d.json", "RABBITMQ_CONFIG_FILE=ROOT/my")]
+    [InlineData(Conf, "", Arguments + "-rabbitmq_management load_definitions \"ROOT/d.json\"")]
+    [InlineData(Conf, "", Arguments + "\"-rabbit load_definitions \\\"ROOT/d.json\\\"\"")]
+    [InlineData(Conf, "", Arguments + "-rabbit loopback_users [] load_definitions '\"ROOT/d.json\"'")]
+    public void Definitions_are_found_wherever_RabbitMQ_names_them(string file, string text, params string[] variables)
+    {
+        _root.Write("d.json", "{}");
+        _root.Write(file, text);
+
+        LoadedConfiguration loaded = _root.Load([Container, .. variables]);
+
+        loaded.Configuration.Definitions.Files.ShouldBe([_root.PathOf("d.json")]);
+        loaded.Warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_usual_file_of_definitions_is_loaded_without_a_key()
+    {
+        _root.Write("etc/rabbitmq/definitions.json", "{}");
+
+        _root.Load(Container).Configuration.Definitions.Files.ShouldBe([_root.PathOf("etc/rabbitmq/definitions.json")]);
+        _root.Load(Container, "RAFTMQ_DEFINITIONS_PATH=off").Configuration.Definitions.Files.ShouldBeEmpty();
+        _root.Load().Configuration.Definitions.Files.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("""
+        default_user = shop
+        default_pass = 'a#b'  # c
+        default_vhost = v
+        default_user_tags.monitoring = true
+        default_user_tags.administrator = false
+        default_permissions.configure = ^a
+        listeners.tcp.default = 0.0.0.0:5673
+        management.tcp.port = 15673
+        loopback_users.guest = true
+        max_message_size = 1024
+        auth_backends.1 = internal
+        """)]
+    [InlineData("""
+        [{rabbit, [{default_user, <<"shop">>}, {default_pass, <<"a#b">>}, {default_vhost, <<"v">>},
+          {default_user_tags, [monitoring]}, {default_permissions, [<<"^a">>, <<".*">>, <<".*">>]},
+          {tcp_listeners, [{"0.0.0.0", 5673}]}, {loopback_users, [<<"guest">>]}, {max_message_size, 1024}]},
+         {rabbitmq_management, [{listener, [{port, 15673}, {ssl, false}]}]}].
+        """)]
+    public void Keys_with_a_counterpart_are_applied(string text)
+    {
+        _root.Write(Conf, text);
+
+        (ServeConfiguration node, IReadOnlyList<string> warnings) = _root.Load(Container);
+
+        warnings.ShouldBeEmpty();
+        node.Access.FirstUser.ShouldBe(
+            new FirstUser("shop", "a#b", "default_user") { Tags = "monitoring", Patterns = ("^a", ".*", ".*") });
+        node.Access.FirstVirtualHost.ShouldBe("v");
+        node.Access.LoopbackUsers.ShouldBe(["guest"]);
+        node.Listeners[ListenerKind.Amqp].ShouldBe(new HostPort("0.0.0.0", 5673));
+        node.Listeners[ListenerKind.Management].ShouldBe(new HostPort("::", 15673));
+        node.Node.Replica.Limits.MaxMessageBytes.ShouldBe(1024);
+    }
+
+    [Fact]
+    public void What_is_ignored_is_named_without_its_value()
+    {
+        _root.Write(Conf, "heartbeat = hush\ndefault_user = hush\nlisteners.ssl.default = hush\nlisteners.tcp.1 = hush");
+        Directory.CreateDirectory(_root.PathOf("etc/rabbitmq/advanced.config"));
+
+        IReadOnlyList<string> warnings = _root.Load(
+            Container, "RABBITMQ_ERLANG_COOKIE=hush", "RABBITMQ_DEFAULT_USER=a", "RAFTMQ_AMQP_LISTEN=off").Warnings;
+
+        warnings.Count.ShouldBe(4);
+        warnings[0].ShouldContain("advanced.config is ignored, because it is a folder");
+        warnings[1].ShouldEndWith(": RABBITMQ_ERLANG_COOKIE");
+        warnings[2].ShouldEndWith(": heartbeat, default_user, listeners.tcp.1");
+        warnings[3].ShouldMatch("^SECURITY: .*: listeners.ssl.default;");
+        warnings.ShouldAllBe(line => !line.Contains("hush"));
+    }
+
+    [Theory]
+    [InlineData("auth_backends.1 = ldap", "auth_backends: RaftMQ checks logins with its own users")]
+    [InlineData("auth_mechanisms.1 = EXTERNAL", "auth_mechanisms: RaftMQ cannot turn off logins with a password")]
+    [InlineData("listeners.tcp = none", "listeners.tcp: RabbitMQ's configuration forbids AMQP in clear text")]
+    [InlineData("default_pass = $(UNSET)", "refers to the variable UNSET, which is not set")]
+    [InlineData("definitions.import_backend = https", "RaftMQ does not download definitions")]
+    [InlineData("a = 1\ndefault_pass", "line 2 is neither a comment nor of the form key = value")]
+    [InlineData("[{rabbit, [}].", "these are not Erlang terms")]
+    [InlineData("include rabbitmq.conf", "has more than 100 files")]
+    public void A_file_that_is_broken_or_forbids_what_the_node_would_allow_is_refused(string text, string message)
+    {
+        _root.Write(Conf, text);
+
+        Should.Throw<ConfigurationException>(() => _root.Load(Container)).Message.ShouldContain(message);
+    }
+
+    [Theory]
+    [InlineData("var/lib/rabbitmq/mnesia/rabbit@host/quorum/1.wal")]
+    [InlineData("var/lib/rabbitmq/hare@host/schema.DAT")]
+    [InlineData("data/rabbit@host/schema.DAT", "RABBITMQ_MNESIA_BASE=ROOT/data")]
+    [InlineData("data/schema.DAT", "RABBITMQ_MNESIA_DIR=ROOT/data")]
+    public void A_volume_with_data_of_RabbitMQ_is_refused(string file, params string[] variables)
+    {
+        _root.Write(file, "");
+
+        CommandFailedException refused = Should.Throw<CommandFailedException>(() => _root.Load([Container, .. variables]));
+
+        refused.ExitCode.ShouldBe(ExitCode.DataRefused);
+        refused.Message.ShouldContain("raftmq migrate");
+    }
+
+    [Fact]
+    public void A_cookie_empty_folders_and_own_data_are_not_data_of_RabbitMQ()
+    {
+        _root.Write("var/lib/rabbitmq/.erlang.cookie", "x");
+        _root.Write("data/raftmq/identity", "x");
+        Directory.CreateDirectory(_root.PathOf("var/lib/rabbitmq/mnesia/rabbit@host/quorum"));
+
+        _root.Load(Container, "RABBITMQ_MNESIA_DIR=ROOT/data").Configuration.DataFolder.ShouldBe(_root.PathOf("data/raftmq"));
+    }
+}

@@ -1,0 +1,82 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Server.Configuration;
+using static RaftMQ.Server.Tests.Configuration.FakeRoot;
+
+namespace RaftMQ.Server.Tests.Configuration;
+
+/// <summary>A node without a configuration file, on a host and in a container.</summary>
+public sealed class ServeDefaultsTests : IDisposable
+{
+    private readonly FakeRoot _root = new();
+
+    public void Dispose() => _root.Dispose();
+
+    [Theory]
+    [InlineData("127.0.0.1:8080 127.0.0.1:7001 127.0.0.1:5672 127.0.0.1:15672")]
+    [InlineData("127.0.0.1:15672 127.0.0.1:7001 - -", "RAFTMQ_CLIENT_LISTEN=127.0.0.1:15672", "RAFTMQ_AMQP_LISTEN=off")]
+    [InlineData("b:81 c:71 b:5672 b:15672", "RAFTMQ_MEMBERS=1=a, 2=b:81/c:71 3=[::2]", "RAFTMQ_NODE_ID=2")]
+    [InlineData("a:8080 a:7001 a:5671 a:15671", "RAFTMQ_MEMBERS=4=a", "RAFTMQ_TLS_FOLDER=tls")]
+    [InlineData("[::]:8080 127.0.0.1:7001 [::]:5672 [::]:15672", Container)]
+    [InlineData("[::]:8080 [::]:7001 [::]:5672 [::]:15672", Container, "RAFTMQ_MEMBERS=1=a")]
+    public void The_ports_follow_from_the_variables(string ports, params string[] variables)
+    {
+        ServeConfiguration node = _root.Load(variables).Configuration;
+
+        string Of(ListenerKind kind) => node.Listeners.GetValueOrDefault(kind)?.ToString() ?? "-";
+        $"{node.ClientListen} {node.PeerListen ?? node.Self.Peer} {Of(ListenerKind.Amqp)} {Of(ListenerKind.Management)}"
+            .ShouldBe(ports);
+    }
+
+    [Theory]
+    [InlineData("", "0 members are listed")]
+    [InlineData("a,b", "\"a\" does not begin with the id of a node")]
+    [InlineData("1=a:8080", "\"1=a:8080\" has neither a host alone nor two addresses")]
+    [InlineData("1=a,2=b:1/b", "node 2: \"b\" has no port")]
+    public void A_wrong_list_of_members_is_explained(string members, string message) =>
+        Should.Throw<ConfigurationException>(() => _root.Load("RAFTMQ_MEMBERS=" + members)).Message
+            .ShouldStartWith("RAFTMQ_MEMBERS: " + message);
+
+    [Fact]
+    public void A_container_stores_nothing_that_changes_when_it_is_created_again()
+    {
+        LoadedConfiguration loaded = _root.Load(Container);
+
+        $"{loaded.Configuration.Self.Client} {loaded.Configuration.Self.Peer}".ShouldBe("127.0.0.1:8080 127.0.0.1:7001");
+        loaded.Configuration.DataFolder.ShouldBe(_root.PathOf("var/lib/rabbitmq/mnesia/raftmq"));
+        loaded.Warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_container_with_a_file_and_certificates_has_no_guest_no_clear_text_and_no_more_ports()
+    {
+        _root.Write("node.json", """{"tls": {"folder": "t"}, "members": [{"node": 1, "client": "a:1", "peer": "a:2"}]}""");
+
+        ServeConfiguration node = _root.LoadFile("node.json", Container).Configuration;
+
+        (node.Access.Guest, node.Access.FirstUser, node.AllowInsecure).ShouldBe((GuestAccess.Off, null, false));
+        node.Listeners.Keys.ShouldBe([ListenerKind.Client]);
+    }
+
+    [Theory]
+    [InlineData("/ Loopback ")]
+    [InlineData("/ Loopback ", "RABBITMQ_DEFAULT_USER=", "RABBITMQ_DEFAULT_PASS=", "RABBITMQ_DEFAULT_VHOST=")]
+    [InlineData("guest/x Stored guest", "RABBITMQ_DEFAULT_PASS=x")]
+    [InlineData("guest/guest Stored ", Container)]
+    [InlineData("shop/guest Stored ", Container, "RABBITMQ_DEFAULT_USER=shop")]
+    [InlineData("guest/secret Stored ", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/password")]
+    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json")]
+    [InlineData("guest/guest Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/queues.json")]
+    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/missing.json")]
+    public void The_first_user_and_the_guest_follow_from_the_variables(string expected, params string[] variables)
+    {
+        _root.Write("password", "secret\n");
+        _root.Write("users.json", """{"users": [{"name": "a"}]}""");
+        _root.Write("queues.json", """{"users": [], "queues": [{"users": [1]}]}""");
+        Directory.CreateDirectory(_root.PathOf("missing.json"));
+
+        AccessOptions access = _root.Load(variables).Configuration.Access;
+
+        $"{access.FirstUser?.Name}/{access.FirstUser?.Password} {access.Guest} {string.Join(',', access.LoopbackUsers)}"
+            .ShouldBe(expected);
+    }
+}

@@ -1,0 +1,140 @@
+using System.Net;
+using System.Text;
+using Microsoft.Extensions.Logging;
+using RabbitMQ.Client;
+using RaftMQ.Cli.Serve;
+using RaftMQ.Contracts;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Server.Tests.Configuration;
+
+namespace RaftMQ.Server.Tests.Hosting;
+
+/// <summary>The first user and the definitions at the start of a node, which runs in the test process.</summary>
+public sealed class NodeStartupTests : IDisposable
+{
+    private const string Complete = "Server startup complete";
+    private const string Definitions = "RAFTMQ_DEFINITIONS_PATH=ROOT/d.json";
+
+    private readonly FakeRoot _root = new();
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _root.Dispose();
+
+    [CiFact]
+    public async Task A_deleted_guest_does_not_come_back_and_later_variables_are_not_applied()
+    {
+        await using (RunningNode first = await StartAsync())
+        {
+            await first.Log.UntilLine(Complete);
+            (await first.SendAsync(HttpMethod.Get, "/v1/whoami", null)).ShouldBe(HttpStatusCode.Unauthorized);
+            await first.SendAsync(HttpMethod.Put, "/api/users/ada", "guest:guest", """{"password":"a","tags":"administrator"}""");
+            (await first.SendAsync(HttpMethod.Delete, "/api/users/guest", "ada:a")).ShouldBe(HttpStatusCode.NoContent);
+        }
+
+        await using RunningNode second = await StartAsync("RABBITMQ_DEFAULT_PASS=guest");
+
+        await second.Log.UntilLine("not applied", "RABBITMQ_DEFAULT_PASS");
+        (await second.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
+    }
+
+    [CiFact]
+    public async Task A_client_that_comes_early_finds_the_user_and_the_last_queue_of_the_definitions()
+    {
+        IEnumerable<string> queues = Enumerable.Range(1, 1_000).Select(i => $$"""{"vhost":"/","name":"q{{i}}","durable":true}""");
+        _root.Write("d.json", $$"""
+            {"users": [{"name": "shop", "password": "s", "tags": ""}], "queues": [{{string.Join(',', queues)}}],
+             "permissions": [{"user": "shop", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}]}
+            """);
+        await using RunningNode node = await StartAsync(Definitions, "RAFTMQ_TIMEOUTS_LEADER_WAIT_MS=10000");
+        await node.Log.UntilLine("AMQP clients at");
+        var factory = new ConnectionFactory { HostName = "127.0.0.1", Port = node.AmqpPort, UserName = "shop", Password = "s" };
+
+        await using IConnection connection = await factory.CreateConnectionAsync(Cancelled);
+
+        await using IChannel channel = await connection.CreateChannelAsync(cancellationToken: Cancelled);
+        (await channel.QueueDeclarePassiveAsync("q1000", Cancelled)).QueueName.ShouldBe("q1000");
+        (await node.SendAsync(HttpMethod.Get, "/v1/whoami", "guest:guest")).ShouldBe(HttpStatusCode.Unauthorized);
+    }
+
+    [CiFact]
+    public async Task Refused_definitions_end_the_start_with_all_problems()
+    {
+        _root.Write("d.json", """{"queues": [{"vhost": "one", "name": "a"}, {"vhost": "two", "name": "b"}]}""");
+        RunningNode node = await StartAsync(Definitions);
+
+        CommandFailedException failure =
+            await Should.ThrowAsync<CommandFailedException>(() => node.Running.WaitAsync(Eventually.Patience, Cancelled));
+
+        failure.ExitCode.ShouldBe(ExitCode.Configuration);
+        node.Log.Lines.Count(line => line.StartsWith("Error", StringComparison.Ordinal)).ShouldBe(2);
+        node.Log.Lines.ShouldNotContain(line => line.Contains(Complete));
+    }
+
+    [CiFact]
+    public async Task Three_nodes_that_start_at_once_create_the_first_user_once()
+    {
+        string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];
+        Task<RunningNode> Start(int id) => StartAsync(
+            $"RAFTMQ_NODE_ID={id}", $"RAFTMQ_MEMBERS={string.Join(',', members)}", $"RAFTMQ_DATA_FOLDER=ROOT/{id}",
+            "RAFTMQ_CLIENT_LISTEN=" + members[id - 1][2..].Split('/')[0], "RAFTMQ_PEER_LISTEN=" + members[id - 1].Split('/')[1],
+            "RABBITMQ_DEFAULT_USER=shop", "RABBITMQ_DEFAULT_VHOST=v");
+
+        await using RunningNode one = await Start(1), two = await Start(2), three = await Start(3);
+
+        RunningNode[] nodes = [one, two, three];
+        await Task.WhenAll(nodes.Select(node => node.Log.UntilLine(Complete)));
+        nodes.SelectMany(node => node.Log.Lines).Count(line => line.Contains("set-user shop")).ShouldBe(1);
+        (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:guest", "{}")).ShouldBe(HttpStatusCode.Created);
+    }
+
+    private static string MemberOf(int id) => $"{id}={FreePorts.TakeAddress()}/{FreePorts.TakeAddress()}";
+
+    /// <summary>Starts a node with the defaults of a container, but on loopback.</summary>
+    private async Task<RunningNode> StartAsync(params string[] variables)
+    {
+        string[] ports = ["CLIENT", "PEER", "AMQP", "MANAGEMENT"];
+        string[] all = [.. variables, FakeRoot.Container, .. ports.Select(p => $"RAFTMQ_{p}_LISTEN={FreePorts.TakeAddress()}")];
+        NodePlan plan = await ServeCommand.PlanAsync(_root.Load([.. all.DistinctBy(each => each.Split('=')[0])]).Configuration);
+        return new RunningNode(plan with { Access = plan.Access with { PasswordIterations = 10 } });
+    }
+
+    private sealed class RunningNode : IAsyncDisposable, ILoggerFactory
+    {
+        private readonly StopSignal _stop = new();
+        private readonly NodePlan _plan;
+
+        public RunningNode(NodePlan plan) => (_plan, Running) = (plan, NodeProcess.RunAsync(plan, this, _stop));
+
+        public RecordedLog Log { get; } = new();
+
+        public Task Running { get; }
+
+        public int AmqpPort => _plan.ListenersOf(Server.Configuration.Protocol.Amqp)[0].Address.Port;
+
+        public async Task<HttpStatusCode> SendAsync(HttpMethod method, string path, string? login, string? json = null)
+        {
+            using var client = new HttpClient();
+            using var request = new HttpRequestMessage(method, $"http://{_plan.Clients}{path}");
+            request.Content = json is null ? null : new StringContent(json, Encoding.UTF8, "application/json");
+            request.Headers.Authorization =
+                login is null ? null : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
+            using HttpResponseMessage response = await client.SendAsync(request, Cancelled);
+            return response.StatusCode;
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            _stop.Request(new StopRequest("the test ends", HandsOver: false));
+            await Running.WaitAsync(Eventually.Patience);
+        }
+
+        ILogger ILoggerFactory.CreateLogger(string categoryName) => Log;
+
+        void ILoggerFactory.AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        void IDisposable.Dispose()
+        {
+        }
+    }
+}
