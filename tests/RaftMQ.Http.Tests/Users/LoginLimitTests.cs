@@ -30,6 +30,16 @@ public sealed class LoginLimitTests
     }
 
     [Fact]
+    public async Task A_loopback_user_may_log_in_only_from_this_machine()
+    {
+        await using SecuredService node =
+            await StartAsync(options => options with { Guest = GuestAccess.Anywhere, LoopbackUsers = ["guest"] });
+
+        (await node.TryAsync("127.0.0.1", "guest", "guest")).ShouldBe("ok");
+        (await node.TryAsync("192.0.2.1", "guest", "guest")).ShouldBe(Refused);
+    }
+
+    [Fact]
     public async Task After_ten_failures_even_the_right_password_waits_for_the_end_of_the_minute()
     {
         await using SecuredService node = await StartAsync();

@@ -103,6 +103,7 @@ public sealed class AccountChangesTests
 
         _engine.Do(new SetUser("")).Refusal.ShouldBe(Refusal.InvalidName);
         _engine.Do(new SetUser("ada", UserCondition.IfNew)).Refusal.ShouldBe(Refusal.UserExists);
+        _engine.Do(new SetUser("eve", UserCondition.IfFirstUser)).Refusal.ShouldBe(Refusal.UserExists);
         _engine.Do(new SetUser("eve", UserCondition.IfExists)).Refusal.ShouldBe(Refusal.NoSuchUser);
         _engine.Do(new DeleteUser("eve")).Refusal.ShouldBe(Refusal.NoSuchUser);
         _engine.Do(new SetPermission(new Permission("eve", 0, "", "", ""))).Refusal.ShouldBe(Refusal.NoSuchUser);

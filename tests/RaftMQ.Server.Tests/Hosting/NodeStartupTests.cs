@@ -88,6 +88,22 @@ public sealed class NodeStartupTests : IDisposable
         (await three.SendAsync(HttpMethod.Put, "/api/queues/v/q", "shop:guest", "{}")).ShouldBe(HttpStatusCode.Created);
     }
 
+    [CiFact]
+    public async Task A_first_user_without_its_permission_is_completed_at_the_next_start()
+    {
+        // This is the state that a node leaves if it is killed between the two steps.
+        await using (RunningNode first = await StartAsync("RAFTMQ_CONTAINER=false", "RAFTMQ_DATA_FOLDER=ROOT/d"))
+        {
+            await first.Log.UntilLine(Complete);
+            await first.SendAsync(HttpMethod.Put, "/api/users/ada", "guest:guest", """{"password":"a","tags":"administrator"}""");
+        }
+
+        await using RunningNode second = await StartAsync("RAFTMQ_DATA_FOLDER=ROOT/d", "RABBITMQ_DEFAULT_USER=ada");
+
+        await second.Log.UntilLine(Complete);
+        (await second.SendAsync(HttpMethod.Get, "/api/permissions/%2F/ada", "ada:a")).ShouldBe(HttpStatusCode.OK);
+    }
+
     private static string MemberOf(int id) => $"{id}={FreePorts.TakeAddress()}/{FreePorts.TakeAddress()}";
 
     /// <summary>Starts a node with the defaults of a container, but on loopback.</summary>

@@ -23,7 +23,7 @@ public sealed class SingleNodeGrowthTests : IDisposable
         IPEndPoint[] peer = [.. Enumerable.Range(0, 4).Select(_ => FreePorts.TakeAddress())];
         RaftMqProcess alone = Start(1, ("RAFTMQ_CLIENT_LISTEN", $"{client[0]}"), ("RAFTMQ_PEER_LISTEN", $"{peer[0]}"));
         await UntilSaidAsync(alone, "Server startup complete");
-        await RunAsync(client[0], "queue", "declare", "jobs");
+        await RunAsync(client[0], "queue", "create", "jobs");
         await RunAsync(client[0], "publish", "jobs", "hello");
         alone.Kill();
 
