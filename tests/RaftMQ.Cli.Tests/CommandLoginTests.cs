@@ -12,6 +12,7 @@ public sealed class CommandLoginTests
 
     [Theory]
     [InlineData("", "", null)]
+    [InlineData("RAFTMQ_CONTAINER=true RABBITMQ_DEFAULT_USER=anna RABBITMQ_DEFAULT_PASS=secret", "", null)]
     [InlineData("RAFTMQ_USER=anna RAFTMQ_PASSWORD=sécret", "", "Basic YW5uYTpzw6ljcmV0")]
     [InlineData("RAFTMQ_USER=bob RAFTMQ_TOKEN=x RAFTMQ_PASSWORD=sécret", "--user anna", "Basic YW5uYTpzw6ljcmV0")]
     [InlineData("RAFTMQ_USER= RAFTMQ_TOKEN=rmq_secret", "", "Bearer rmq_secret")]
