@@ -13,7 +13,9 @@ RUN groupadd --system --gid 999 rabbitmq \
  && cd usr/local/bin \
  && chmod 755 ./* \
  && ln -s /app/raftmq raftmq \
- && for name in rabbitmq-diagnostics rabbitmq-plugins rabbitmq-queues rabbitmq-upgrade rabbitmqadmin; do ln -s rabbitmqctl $name; done
+ && for name in rabbitmq-diagnostics rabbitmq-plugins rabbitmq-queues rabbitmq-upgrade rabbitmqadmin; do \
+        ln -s rabbitmqctl $name; \
+    done
 
 FROM $BASE
 COPY --from=files /files /

@@ -116,7 +116,8 @@ internal static class HealthChecks
     }
 
     /// <summary>Refuses a name such as <c>rabbit@other</c>. The status of this node would be a wrong response for it.</summary>
-    private static async Task RequireThisContainerAsync(string? node, Func<string, string?> variable, CancellationToken cancellation)
+    private static async Task RequireThisContainerAsync(
+        string? node, Func<string, string?> variable, CancellationToken cancellation)
     {
         if (node?.Split('@', 2) is not [_, var host] || node == variable("RABBITMQ_NODENAME")
             || host == Dns.GetHostName() || host == Environment.MachineName)
@@ -171,7 +172,7 @@ internal static class HealthChecks
     private static bool HasPort(LocalListener listener, string port) =>
         listener.Port.ToString(CultureInfo.InvariantCulture) == port;
 
-    private static bool HasProtocol(LocalListener listener, string protocol) => listener.Scheme == protocol.ToLowerInvariant() switch
+    private static bool HasProtocol(LocalListener listener, string name) => listener.Scheme == name.ToLowerInvariant() switch
     {
         "amqp091" or "amqp0-9-1" => "amqp",
         "amqp/ssl" or "amqp/tls" => "amqps",

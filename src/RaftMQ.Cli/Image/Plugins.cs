@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Image;
 
-/// <summary><c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is built in and cannot be switched here, or is missing.</summary>
+/// <summary><c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing.</summary>
 internal static class Plugins
 {
     /// <summary>The plugins whose feature is built in, each with what its user must know.</summary>
@@ -21,20 +21,23 @@ internal static class Plugins
     /// <exception cref="CommandFailedException">RaftMQ cannot be as the command asks.</exception>
     public static string Run(ToolCall call)
     {
-        call.RequireKnownOptions("--offline", "--online", "--enabled", "--implicitly-enabled", "--minimal", "-e", "-E", "-m", "-v");
+        call.RequireKnownOptions(
+            "--offline", "--online", "--enabled", "--implicitly-enabled", "--minimal", "-e", "-E", "-m", "-v");
         string[] names = call.Arguments;
         string[] missing = [.. names.Except(_builtIn.Keys)];
         return call.Command switch
         {
-            "list" => Describe(_builtIn.Keys.Where(name => names.Length == 0 || name.Contains(names[0], StringComparison.Ordinal))),
+            "list" => Describe(
+                _builtIn.Keys.Where(name => names.Length == 0 || name.Contains(names[0], StringComparison.Ordinal))),
             "enable" or "set" or "is_enabled" or "disable" when names.Length == 0 =>
                 throw ToolCall.Wrong("the name of a plugin is missing"),
             "enable" or "set" or "is_enabled" => missing.Length == 0 ? Describe(names) : throw ToolCall.Wrong(
-                $"this is RaftMQ, which does not have {Plural.List(missing, "or")}; `rabbitmq-plugins list` shows what is built in"),
+                $"this is RaftMQ, which does not have {Plural.List(missing, "or")}; `rabbitmq-plugins list` shows what it has"),
             "disable" => names.Except(missing).FirstOrDefault() is { } builtIn
                 ? throw ToolCall.Wrong($"this is RaftMQ, where {builtIn} is built in and cannot be disabled")
                 : $"RaftMQ does not have {Plural.List(missing, "or")}, so there is nothing to disable",
-            _ => throw ToolCall.Wrong("this is RaftMQ, whose rabbitmq-plugins has only enable, set, disable, is_enabled and list"),
+            _ => throw ToolCall.Wrong(
+                "this is RaftMQ, whose rabbitmq-plugins has only enable, set, disable, is_enabled and list"),
         };
     }
 

@@ -5,8 +5,8 @@ namespace RaftMQ.Cli.Image;
 
 /// <summary>
 /// The programs <c>rabbitmqctl</c>, <c>rabbitmq-diagnostics</c>, <c>rabbitmq-plugins</c> and others of the image. Each is a link
-/// to a script that calls <c>raftmq as PROGRAM …</c>. Health checks and the enabling of plugins work. Every other subcommand fails
-/// and names our command.
+/// to a script that calls <c>raftmq as PROGRAM …</c>. Health checks and the enabling of plugins work. Every other subcommand
+/// fails and names our command.
 /// </summary>
 internal static class RabbitTools
 {

@@ -21,7 +21,7 @@ internal sealed partial class StatusSocket : IDisposable
     {
     }
 
-    /// <summary>Opens the socket. A failure is only a warning, because the node can serve its clients without the socket.</summary>
+    /// <summary>Opens the socket. A failure is only a warning, because the node serves its clients without it.</summary>
     /// <returns>Null if the socket cannot be opened.</returns>
     public static StatusSocket? Open(string path, Func<LocalStatus> status, ILogger logger)
     {
