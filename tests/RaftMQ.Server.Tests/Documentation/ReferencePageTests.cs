@@ -186,6 +186,6 @@ public sealed partial class ReferencePageTests
 
     [GeneratedRegex(
         @"^\| `((?:nodeId|dataFolder|join|clientListen|peerListen|amqpListen|managementListen|allowInsecure"
-        + @"|plainClientListen|plainAmqpListen|container|members|members\[\]\.\w+|\w+\.\w+))` \|")]
+        + @"|plainClientListen|plainAmqpListen|container|statusSocket|members|members\[\]\.\w+|\w+\.\w+))` \|")]
     private static partial Regex KeyRow();
 }

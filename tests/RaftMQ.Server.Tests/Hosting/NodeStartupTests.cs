@@ -58,6 +58,20 @@ public sealed class NodeStartupTests : IDisposable
     }
 
     [CiFact]
+    public async Task The_node_is_not_ready_before_its_definitions_are_imported()
+    {
+        IEnumerable<string> users = Enumerable.Range(1, 100).Select(i => $$"""{"name":"u{{i}}","password":"password"}""");
+        _root.Write("d.json", $$"""{"users": [{{string.Join(',', users)}}]}""");
+        await using RunningNode node = await StartAsync(Definitions);
+        await node.Log.UntilLine("AMQP clients at");
+
+        await Eventually.TrueAsync(
+            async () => await node.SendAsync(HttpMethod.Get, "/healthz/ready", null) == HttpStatusCode.OK, () => "not ready");
+
+        node.Log.Lines.ShouldContain(line => line.Contains("d.json is imported"));
+    }
+
+    [CiFact]
     public async Task Refused_definitions_end_the_start_with_all_problems()
     {
         _root.Write("d.json", """{"queues": [{"vhost": "one", "name": "a"}, {"vhost": "two", "name": "b"}]}""");

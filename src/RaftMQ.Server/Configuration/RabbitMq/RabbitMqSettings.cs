@@ -112,7 +112,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             : throw new ConfigurationException("default_user_tags", $"the tags have more than {byte.MaxValue} bytes");
     }
 
-    /// <summary>Takes a value of the default user from its variable, from a file that a variable names, or from its key.</summary>
+    /// <summary>Takes a value of the default user from its variable, the file of a variable, or its key.</summary>
     private string? TakeDefault(string part)
     {
         (string key, string variable) = ("default_" + part, "RABBITMQ_DEFAULT_" + part.ToUpperInvariant());
