@@ -66,6 +66,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         OperationInterruptedException { ShutdownReason: { Initiator: ShutdownInitiator.Peer } reason } => reason.ReplyText,
         OperationInterruptedException => "the connection is lost",
         OperationCanceledException or TimeoutException => "no response in time",
+        System.Security.Authentication.AuthenticationException => "its certificate is not trusted, or it has no TLS",
         AuthenticationFailureException or CommandFailedException or { InnerException: null } => failure.Message.TrimEnd('.'),
         _ => TextOf(failure.InnerException),
     };
@@ -89,15 +90,16 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             }
         }
 
-        string advice = address.HttpUrls.Count == 0
-            ? $"; if the management API has another address, add {address.Option} http://HOST:PORT"
-            : address.AmqpUrls.Count == 0 && Cluster.Length > 0
-                ? $"; if AMQP has another address, add {address.Option} amqp://HOST:PORT"
-            : "";
         CommandFailedException? clear = failures.Find(failure => failure.ExitCode != ExitCode.ClusterRefused);
-        throw new CommandFailedException(
-            clear?.ExitCode ?? ExitCode.ClusterRefused,
-            $"{address.Option}: {clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message))}{advice}");
+        string advice = clear?.ExitCode == ExitCode.Configuration ? ""
+            : address.HttpUrls.Count == 0 ? $"; if the management API is elsewhere, add {address.Option} http://HOST:PORT"
+            : address.AmqpUrls.Count == 0 && Cluster.Length > 0 ? $"; if AMQP is elsewhere, add {address.Option} amqp://HOST:PORT"
+            : "";
+        string why = (clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message).Distinct()))
+            .Replace(" or RAFTMQ_CA", "", StringComparison.Ordinal)
+            .Replace("--ca", $"{address.Option}-ca", StringComparison.Ordinal)
+            .Replace("or ask an administrator for a new password", "and use an administrator", StringComparison.Ordinal);
+        throw new CommandFailedException(clear?.ExitCode ?? ExitCode.ClusterRefused, $"{address.Option}: {why}{advice}");
     }
 
     /// <summary>Sends a GET request to one address after the other, until one responds.</summary>
@@ -203,26 +205,26 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             .OrderBy(each => $"{each["node"]}" != $"{overview["node"]}").Select(each => (int?)each["port"] ?? 0);
 
         // Only the id of a RaftMQ cluster is unique, so only there can further ports be verified later.
-        IEnumerable<Uri> others = IsRaftMq
-            ? address.HttpCandidates().Concat(Ports(url.Scheme).Select(port => BrokerAddress.WithPort(url, url.Scheme, port)))
-            : address.HttpUrls;
-        _httpUrls = [.. others.Prepend(url).Distinct()];
+        IEnumerable<Uri> others = Ports(url.Scheme).Select(port => BrokerAddress.WithPort(url, url.Scheme, port));
+        _httpUrls = [.. address.HttpUrls.Prepend(url).Concat(IsRaftMq ? others : []).Distinct()];
         if (!$"{(await GetAsync(url, "api/whoami", cancellation))?["tags"]}".Contains("admin", StringComparison.Ordinal))
         {
             throw new CommandFailedException(
                 ExitCode.AccessRefused, $"the user {address.User} may not copy definitions at {url}; log in as an administrator");
         }
 
-        Uri[] candidates = [.. address.AmqpCandidates(url, Ports(usesTls ? "amqp/ssl" : "amqp"))];
-        if (IsRaftMq)
+        int[] ports = [.. Ports(usesTls ? "amqp/ssl" : "amqp")];
+        _amqpUrls = [.. address.AmqpCandidates(url, ports)];
+        string host = await PermittedHostAsync(virtualHost, cancellation);
+        if (!IsRaftMq)
         {
-            _amqpUrls = [.. candidates.Concat(Ports(usesTls ? "amqp/ssl" : "amqp")
-                .Select(port => BrokerAddress.WithPort(url, usesTls ? "amqps" : "amqp", port))).Distinct()];
-            await UseAsync(await PermittedHostAsync(virtualHost, cancellation), Task.FromResult);
+            await FindRabbitMqPortAsync(_amqpUrls, host, cancellation);
             return;
         }
 
-        await FindRabbitMqPortAsync(candidates, await PermittedHostAsync(virtualHost, cancellation), cancellation);
+        // A given address must lead to this cluster before the other nodes count, because the management port may be a guess.
+        await UseAsync(host, Task.FromResult);
+        _amqpUrls = [.. _amqpUrls.Union(ports.Select(port => BrokerAddress.WithPort(AmqpUrl, AmqpUrl.Scheme, port)))];
     }
 
     private async Task<string> PermittedHostAsync(string? virtualHost, CancellationToken cancellation)
