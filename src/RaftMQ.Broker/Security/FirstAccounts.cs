@@ -41,8 +41,8 @@ public sealed record FirstUser(string Name, string Password, string Source)
 /// </summary>
 internal sealed class FirstAccounts(IQueueService queues, AccessOptions options, Passwords passwords, AuditLog audit)
 {
-    private readonly Lazy<Task<string>> _hash =
-        new(() => passwords.HashAsync(options.FirstUser!.Password, CancellationToken.None));
+    /// <summary>The first user's password hash. It is kept because hashing is slow and the steps may be repeated.</summary>
+    private Task<string>? _hash;
 
     private volatile bool _isDone = options is { FirstUser: null, FirstVirtualHost: null, AdminPasswordHash: null };
 
@@ -92,7 +92,7 @@ internal sealed class FirstAccounts(IQueueService queues, AccessOptions options,
         {
             Role = user.Tags.Split(',').Max(UserRules.RoleOfTag),
             Tags = user.Tags,
-            PasswordHash = await _hash.Value,
+            PasswordHash = await (_hash ??= passwords.HashAsync(user.Password, CancellationToken.None)),
         };
         await SubmitAsync(set, user.Source, cancellation);
         await SubmitAsync(new SetPermission(user.PermissionIn(host)), user.Source, cancellation);
