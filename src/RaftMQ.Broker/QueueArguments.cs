@@ -1,6 +1,5 @@
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Broker;
@@ -10,17 +9,15 @@ public static class QueueArguments
 {
     private const string TypeArgument = QueueDeclaration.TypeArgument;
 
-    /// <summary>
-    /// Builds the operation for a declaration. Adds the queue type to the arguments if missing, as RabbitMQ does.
-    /// </summary>
+    /// <summary>Reads a declaration. Adds the queue type to the arguments if missing, as RabbitMQ does.</summary>
     /// <param name="flags">AMQP's flags. The owner is the session id for an exclusive queue, otherwise 0.</param>
     /// <param name="defaultType">The default queue type of the virtual host.</param>
     /// <param name="fault">
-    /// Why RabbitMQ would refuse to create this queue, or null. If there is a fault, the operation cannot create the queue, and
+    /// Why RabbitMQ would refuse to create this queue, or null. If there is a fault, the declaration cannot create the queue, and
     /// succeeds only if the queue exists. Otherwise the caller reports the fault.
     /// </param>
     /// <exception cref="ProblemException">The type is unknown, or the arguments are too long.</exception>
-    public static DeclareQueue Read(
+    public static QueueDeclaration Read(
         QueueName name, FieldTable arguments, (bool Durable, bool AutoDelete, uint Owner) flags, QueueType defaultType,
         out string? fault)
     {
@@ -42,7 +39,7 @@ public static class QueueArguments
             : type == QueueType.Quorum && property is not null
                 ? $"invalid property '{property}' for queue '{name}': a quorum queue is durable, and not exclusive or auto-delete"
             : null;
-        return new DeclareQueue(name, declaration, flags.Owner) { MustExist = fault is not null };
+        return declaration;
     }
 
     /// <summary>Describes in RabbitMQ's words how a declaration differs from a queue; null if they are equivalent.</summary>

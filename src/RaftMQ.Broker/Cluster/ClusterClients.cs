@@ -78,7 +78,7 @@ internal sealed class ClusterClients(PeerQuestions peers, long heapBytes)
         (uint Node, PeerResponse Reply)[] silent = Array.FindAll(replies, each => each.Reply.Closed is null);
         string nodes = string.Join(", ", silent.Select(each => $"node {each.Node}"));
         throw new ProblemException(silent.Any(each => !each.Reply.WasNotSent)
-            ? Problem.Of(Reason.OutcomeUnknown, $"no response start {nodes}", "see that all nodes run, and send it again")
+            ? Problem.Of(Reason.OutcomeUnknown, $"no response from {nodes}", "see that all nodes run, and send it again")
             : Problem.Of(Reason.NotFound, $"no connection '{name}'" + (nodes == "" ? "" : $"; cannot connect to {nodes}")));
     }
 

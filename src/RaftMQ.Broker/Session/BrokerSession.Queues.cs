@@ -36,9 +36,11 @@ public sealed partial class BrokerSession
         bool isServerNamed = false)
     {
         var queue = new QueueName(name.Bytes, host.Id);
-        DeclareQueue declare = QueueArguments.Read(
-            queue, arguments, (durable, autoDelete, exclusive ? Id : 0), host.DefaultQueueType, out string? fault);
-        if (isServerNamed && declare.Declaration.Type == QueueType.Quorum)
+        uint owner = exclusive ? Id : 0;
+        QueueDeclaration declaration =
+            QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), host.DefaultQueueType, out string? fault);
+        var declare = new DeclareQueue(queue, declaration, owner) { MustExist = fault is not null };
+        if (isServerNamed && declaration.Type == QueueType.Quorum)
         {
             throw QueueArguments.Refused("cannot declare a server-named quorum queue", "give it a name");
         }

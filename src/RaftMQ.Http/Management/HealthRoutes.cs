@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Management;

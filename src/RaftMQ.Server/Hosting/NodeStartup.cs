@@ -82,7 +82,8 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
     {
         if (foundUsers && plan.FirstAccountSources.Count > 0)
         {
-            LogNotApplied(logger, string.Join(", ", plan.FirstAccountSources));
+            string sources = string.Join(", ", plan.FirstAccountSources);
+            LogNotApplied(logger, sources);
         }
     }
 

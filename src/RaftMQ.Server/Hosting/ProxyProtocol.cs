@@ -165,8 +165,12 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
             return 0;
         }
 
-        client = addressBytes == 0 ? null : new IPEndPoint(
-            Unmapped(new IPAddress(bytes.Slice(FixedBytes, addressBytes))), BinaryPrimitives.ReadUInt16BigEndian(bytes[portAt..]));
+        if (addressBytes > 0)
+        {
+            var address = new IPAddress(bytes.Slice(FixedBytes, addressBytes));
+            client = new IPEndPoint(Unmapped(address), BinaryPrimitives.ReadUInt16BigEndian(bytes[portAt..]));
+        }
+
         return length;
     }
 

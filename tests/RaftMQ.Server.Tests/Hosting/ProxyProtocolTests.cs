@@ -102,7 +102,7 @@ public sealed class ProxyProtocolTests
         Should.Throw<FormatException>(() => IPAddresses.ParseNetworks($"::1, {item}")).Message.ShouldStartWith($"\"{item}\"");
     }
 
-    /// <summary>Sends some pieces and disconnects. Returns what the protocol behind has seen, or null if it saw no client.</summary>
+    /// <summary>Sends some pieces and disconnects. Returns what the protocol has seen, or null if it saw no client.</summary>
     private async Task<(string Remote, string Bytes)?> ConnectAsync(string remote, params string[] pieces)
     {
         // With inline scheduling, the middleware has read each piece before the next one is written.

@@ -10,7 +10,7 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     /// <summary>The name of the event that reports the message count and the consumer count of a queue after a step.</summary>
     public const string QueueState = "queue.state";
 
-    /// <summary>The name of the step that lists the queues with the management API. Each queue is an event of this name.</summary>
+    /// <summary>The name of the step that lists the queues with the management API, and of its event for each queue.</summary>
     public const string QueueList = "queue.list";
 
     private string? _text;

@@ -1,4 +1,3 @@
-using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Policies;
 using RaftMQ.Queues;

@@ -140,7 +140,7 @@ internal sealed class TopologyReader
         }
 
         QueueDeclaration declaration = QueueArguments.Read(
-            QueueName.Of(item.Name), arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault).Declaration;
+            QueueName.Of(item.Name), arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault);
         if (fault is not null && declaration.Fault() is not null)
         {
             throw ImportPlan.Invalid(fault);

@@ -167,7 +167,8 @@ public sealed class HistoryTests : IAsyncLifetime
             await sampler.SampleAsync();
         }
 
-        QueueStatistics last = (await Http.Node.ReadAsync(state => state.StatisticsOfQueues().Last(), default)).Value;
+        QueueStatistics last =
+            (await Http.Node.ReadAsync(state => state.StatisticsOfQueues().Last(), TestContext.Current.CancellationToken)).Value;
 
         (sampler.Latest.Series.Values.Sum(series => series.Length) * Samples.PointBytes).ShouldBeLessThan(BudgetBytes);
         Trend trend = sampler.View().Of(last);
