@@ -12,6 +12,8 @@ namespace RaftMQ.Amqp.Channels;
 /// <summary>The methods of the class <c>basic</c> by which a client receives messages.</summary>
 internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 {
+    private const int MaxListedArgumentBytes = 1_024;
+
     private const int NoAck = 2;
     private const int Exclusive = 4;
     private const int NoWait = 8;
@@ -61,7 +63,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         orderby consumer.Subscription.Id
         select new ConsumerDetails(
             consumer.Subscription.Id, consumer.Tag, $"{consumer.Queue}", consumer.NeedsNoAck, consumer.IsExclusive, _prefetch,
-            consumer.Arguments.Encoded);
+            Listed(consumer.Arguments).Encoded);
 
     /// <inheritdoc cref="Subscription.StopDeliveriesAsync"/>
     public Task StopDeliveriesAsync() =>
@@ -326,4 +328,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
         return ValueTask.CompletedTask;
     }
+
+    /// <summary>Replaces large arguments with their size. Otherwise a client could make each list of consumers huge.</summary>
+    private static FieldTable Listed(FieldTable arguments) => arguments.Encoded.Length <= MaxListedArgumentBytes ? arguments
+        : FieldTable.Of([new("raftmq_omitted_bytes", (long)arguments.Encoded.Length)]);
 }

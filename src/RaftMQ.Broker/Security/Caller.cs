@@ -139,6 +139,12 @@ public sealed class Caller
         return result;
     }
 
+    /// <summary>
+    /// Whether an operation is permitted whatever the types of its exchanges are. Only such a result may be cached, because an
+    /// exchange can be declared again as a topic exchange.
+    /// </summary>
+    internal bool MayAlways(IOperation operation) => Current is { } rights && operation.MissingPermission(rights) is null;
+
     private User? StoredIn(Accounts accounts) => Login.IsBuiltIn(accounts) ? null : accounts.FindUser(Login.User);
 
     private ValueTask RequireAsync<T>(T wanted, Func<Rights, T, string?> findMissing, CancellationToken cancellation) =>

@@ -74,14 +74,19 @@ public sealed partial class BrokerSession
 
     private async ValueTask CheckNewTargetAsync(NewMessage message)
     {
-        await Caller.RequireAsync(message.ToOperation(), Aborted);
+        var publish = message.ToOperation();
+        await Caller.RequireAsync(publish, Aborted);
         if ((_permitted ??= []).Count == MaxCachedTargets)
         {
             _permitted.Clear();
         }
 
         (Utf8Text exchange, Utf8Text key) = TargetOf(message);
-        _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray())));
+        if (Caller.MayAlways(publish))
+        {
+            _permitted.Add((new(exchange.Bytes.ToArray()), new(key.Bytes.ToArray())));
+        }
+
         await RequireExchangeAsync(exchange);
     }
 

@@ -11,6 +11,9 @@ namespace RaftMQ.Cli.Migrate;
 /// </summary>
 internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, MigrationOptions options)
 {
+    private static readonly string[] _ruleLists = ["policies", "raftmq_policies", "parameters"];
+    private static readonly string[] _ruleFields = ["pattern", "apply-to", "priority", "definition", "value", "raftmq_native"];
+
     private readonly HashSet<string> _copied = [];
     private readonly HashSet<(string, string)> _native = [];
 
@@ -29,6 +32,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         List<ImportNote> notes = await KeepUsersOfTargetAsync(document, cancellation);
         notes.AddRange(KeepOwnPermissions(document));
         Rename(document);
+        notes.AddRange(await KeepRulesOfTargetAsync(document, cancellation));
 
         using ApiClient api = target.CreateApiClient();
         ApiReply<ImportReport> reply = await api.ImportDefinitionsAsync(
@@ -97,6 +101,29 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         Keep(document, (list, item) => list != "users" || !existing.ContainsKey($"{item["name"]}"));
         return [.. different.Select(
             user => new ImportNote("user", user, "exists at the target, and keeps its password and its tags there"))];
+    }
+
+    /// <summary>
+    /// Leaves out the policies, operator policies and limits that the target has. Otherwise a repeated command would lower a
+    /// length limit that was raised meanwhile, and the queue would drop messages that the source no longer has.
+    /// </summary>
+    private async Task<ImportNote[]> KeepRulesOfTargetAsync(JsonObject document, CancellationToken cancellation)
+    {
+        JsonObject present = await target.GetAsync("api/definitions", cancellation) as JsonObject ?? [];
+        var existing = RulesOf(present).DistinctBy(KeyOf).ToDictionary(KeyOf);
+        JsonObject[] kept = [.. RulesOf(document).Where(rule => existing.ContainsKey(KeyOf(rule)))];
+        Keep(document, (_, item) => !kept.Contains(item));
+        return
+        [
+            .. kept.Where(rule => _ruleFields.Any(field => !JsonNode.DeepEquals(rule[field], existing[KeyOf(rule)][field])))
+                .Select(rule => new ImportNote(
+                    $"{rule["component"] ?? "policy"}", $"{rule["name"]}", "differs at the target, and stays as it is there",
+                    $"{rule["vhost"]}")),
+        ];
+
+        static IEnumerable<JsonObject> RulesOf(JsonObject file) => _ruleLists.SelectMany(list => Items(file, list));
+
+        static (string, string, string) KeyOf(JsonObject rule) => ($"{rule["vhost"]}", $"{rule["component"]}", $"{rule["name"]}");
     }
 
     /// <summary>Leaves out the permissions that would keep this command from publishing at the target.</summary>

@@ -31,6 +31,10 @@ public sealed record ImportReport(
 /// <param name="Unsupported">Whether the item is valid for RabbitMQ, so that <c>skip-unsupported</c> leaves it out.</param>
 public sealed record ImportNote(string Kind, string Name, string Text, string? Vhost = null, bool Unsupported = false)
 {
+    /// <summary>Whether the item is valid, and is refused only because the cluster has no room for it now.</summary>
+    [JsonIgnore]
+    public bool IsOverLimit { get; init; }
+
     /// <summary>The item and the text, in one line.</summary>
     [JsonIgnore]
     public string Line =>

@@ -109,11 +109,15 @@ internal static class ServeDefaults
             configuration = configuration.With(ListenerKind.Client, configuration.Self.Client with { Host = AllAddresses });
         }
 
+        // Without TLS, the peer port has no login. So it stays on loopback until the node has other members, and only the user
+        // can allow clear text on another address.
+        HostPort? peerListen =
+            configuration.PeerListen ?? (isAlone ? null : configuration.Self.Peer with { Host = AllAddresses });
+        bool hasOpenPeers = (peerListen ?? configuration.Self.Peer).Host != Loopback;
         return configuration with
         {
-            // The peer port has no login without TLS, so it stays on loopback until the node has other members.
-            PeerListen = configuration.PeerListen ?? (isAlone ? null : configuration.Self.Peer with { Host = AllAddresses }),
-            AllowInsecure = configuration.AllowInsecure ?? configuration.TlsFolder is null,
+            PeerListen = peerListen,
+            AllowInsecure = configuration.AllowInsecure ?? (configuration.TlsFolder is null && !hasOpenPeers),
         };
     }
 

@@ -98,17 +98,13 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
                 Report(file, await RetryAsync(() => DefinitionImport.RunAsync(session, document, options), cancellation));
                 return;
             }
-            catch (ProblemException full) when (full.Problem.Reason.Status == StatusCodes.Status507InsufficientStorage)
-            {
-                // The node must start anyway, because only its consumers can free space.
-                LogIncomplete(logger, file, full.Problem.Text);
-                return;
-            }
             catch (ProblemException refused)
             {
-                if (attempt == MaxImports)
+                // The file is valid, but the cluster is full or changes. The node must start, because clients can cause both.
+                if (attempt == MaxImports || refused.Problem.Reason.Status == StatusCodes.Status507InsufficientStorage)
                 {
-                    throw new CommandFailedException(ExitCode.Configuration, $"{file}: {refused.Problem.Text}");
+                    LogIncomplete(logger, file, refused.Problem.Text);
+                    return;
                 }
             }
         }
@@ -122,6 +118,13 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
         if (report.Omitted > 0)
         {
             LogNote(logger, LogLevel.Warning, file, $"{report.Omitted} more notes are not shown");
+        }
+
+        if (!report.Accepted && report.Problems.All(note => note.IsOverLimit))
+        {
+            // Clients can reach a limit, and only a running node lets them free space.
+            LogIncomplete(logger, file, "nothing is imported, because of the limits above");
+            return;
         }
 
         if (!report.Accepted)

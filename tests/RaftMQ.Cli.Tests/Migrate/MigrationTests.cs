@@ -107,6 +107,21 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_repeated_command_does_not_lower_a_limit_that_was_raised_at_the_target()
+    {
+        await _source.SendAsync("PUT", "api/policies/%2F/short", """{"pattern":"jobs","definition":{"max-length":2}}""");
+        await _source.FillAsync("jobs", ["a", "b"]);
+        await RunAsync();
+        await _target.SendAsync("PUT", "api/policies/%2F/short", """{"pattern":"jobs","definition":{"max-length":4}}""");
+        await _source.FillAsync("jobs", ["c", "d"]);
+
+        MigrationReport report = await RunAsync();
+
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a", "b", "c", "d"]);
+        report.Definitions.Warnings.ShouldContain(note => note.Kind == "policy" && note.Name == "short");
+    }
+
+    [Fact]
     public async Task A_full_queue_of_the_target_drops_nothing()
     {
         await _source.FillAsync("jobs", Numbers(3), new() { ["x-max-length"] = 3 });

@@ -58,6 +58,14 @@ public sealed class ServeDefaultsTests : IDisposable
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false, "RAFTMQ_MEMBERS=1=a")]
+    [InlineData(false, "RAFTMQ_PEER_LISTEN=0.0.0.0:7001")]
+    [InlineData(true, "RAFTMQ_MEMBERS=1=a", "RAFTMQ_ALLOW_INSECURE=true")]
+    public void A_container_opens_its_peer_port_without_TLS_only_on_request(bool allowsClearText, params string[] variables) =>
+        _root.Load([Container, .. variables]).Configuration.AllowInsecure.ShouldBe(allowsClearText);
+
+    [Theory]
     [InlineData("/ Loopback ")]
     [InlineData("/ Loopback ", "RABBITMQ_DEFAULT_USER=", "RABBITMQ_DEFAULT_PASS=", "RABBITMQ_DEFAULT_VHOST=")]
     [InlineData("guest/x Stored guest", "RABBITMQ_DEFAULT_PASS=x")]
@@ -65,6 +73,8 @@ public sealed class ServeDefaultsTests : IDisposable
     [InlineData("shop/guest Stored ", Container, "RABBITMQ_DEFAULT_USER=shop")]
     [InlineData("guest/secret Stored ", Container, "RABBITMQ_DEFAULT_PASS_FILE=ROOT/password")]
     [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json")]
+    [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_USER=guest")]
+    [InlineData("guest/x Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/users.json", "RABBITMQ_DEFAULT_PASS=x")]
     [InlineData("guest/guest Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/queues.json")]
     [InlineData("/ Stored ", Container, "RAFTMQ_DEFINITIONS_PATH=ROOT/missing.json")]
     public void The_first_user_and_the_guest_follow_from_the_variables(string expected, params string[] variables)

@@ -86,6 +86,23 @@ public sealed class NodeStartupTests : IDisposable
     }
 
     [CiFact]
+    public async Task A_client_that_has_reached_a_limit_cannot_keep_the_node_from_starting()
+    {
+        await using (RunningNode first = await StartAsync())
+        {
+            await first.Log.UntilLine(Complete);
+            await first.SendAsync(HttpMethod.Put, "/api/vhost-limits/%2F/max-queues", "guest:guest", """{"value":1}""");
+            await first.SendAsync(HttpMethod.Put, "/api/queues/%2F/other", "guest:guest", """{"durable":true}""");
+        }
+
+        _root.Write("d.json", """{"queues": [{"vhost": "/", "name": "q", "durable": true}]}""");
+        await using RunningNode second = await StartAsync(Definitions);
+
+        await second.Log.UntilLine("Error", "d.json is not imported");
+        await second.Log.UntilLine(Complete);
+    }
+
+    [CiFact]
     public async Task Three_nodes_that_start_at_once_create_the_first_user_once()
     {
         string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];

@@ -40,7 +40,17 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     {
         (string? name, string? password) = (TakeDefault("user"), TakeDefault("pass"));
         FirstUser? user = null;
-        if ((name ?? password) is not null || configuration is { CreatesGuest: true, Definitions.MayNameUsers: false })
+        if (password is null or User.Guest && configuration.Definitions.MayNameUsers)
+        {
+            // RabbitMQ creates no default user if it loads definitions, so such a setup does not expect this open account.
+            if (_sources.Count > 0)
+            {
+                warnings.Add(
+                    $"{string.Join(", ", _sources)}: no user with the password guest is created, because the definitions name "
+                    + "the users; add the user there, or choose another password");
+            }
+        }
+        else if ((name ?? password) is not null || configuration.CreatesGuest)
         {
             string source = _sources.FirstOrDefault() ?? "default user";
             user = Checked(WithRights(new FirstUser(name ?? User.Guest, password ?? User.Guest, source)));
