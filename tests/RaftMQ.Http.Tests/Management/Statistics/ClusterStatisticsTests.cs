@@ -177,18 +177,30 @@ public sealed class ClusterStatisticsTests : IAsyncLifetime
     [Fact]
     public async Task A_list_that_needs_several_peer_messages_has_each_consumer_once()
     {
-        Dictionary<string, object?> large = new() { ["note"] = new string('n', 50_000) };
+        Dictionary<string, object?> large = new() { ["note"] = new string('n', 1_000) };
+        string[] tags = [.. Enumerable.Range(100, 360).Select(i => $"{i}")];
         IChannel[] channels = [_first, await _cluster.OpenAsync(1)];
-        for (int i = 0; i < 10; i++)
+        for (int i = 0; i < tags.Length; i++)
         {
-            await WatchedCluster.ConsumeAsync(channels[i % 2], "jobs-a", $"{i}", arguments: large);
+            await WatchedCluster.ConsumeAsync(channels[i % 2], "jobs-a", tags[i], arguments: large);
         }
 
         int before = _cluster.Questions;
         JsonElement consumers = await _cluster.GetAsync(Asked, "/api/consumers?columns=consumer_tag&sort=consumer_tag");
 
-        string.Concat(consumers.EnumerateArray().Select(each => each.Show("consumer_tag"))).ShouldBe("0123456789");
+        consumers.EnumerateArray().Select(each => each.Show("consumer_tag")).ShouldBe(tags);
         (_cluster.Questions - before).ShouldBeGreaterThan(3);
+    }
+
+    [Fact]
+    public async Task Large_arguments_of_a_consumer_are_listed_by_their_size()
+    {
+        Dictionary<string, object?> large = new() { ["note"] = new string('n', 50_000) };
+        await WatchedCluster.ConsumeAsync(_first, "jobs-a", "large", arguments: large);
+
+        JsonElement consumers = await _cluster.GetAsync(Asked, "/api/consumers");
+
+        consumers[0].GetProperty("arguments").EnumerateObject().Select(field => field.Name).ShouldBe(["raftmq_omitted_bytes"]);
     }
 
     [Fact]
