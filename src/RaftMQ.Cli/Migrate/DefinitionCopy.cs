@@ -11,8 +11,10 @@ namespace RaftMQ.Cli.Migrate;
 /// </summary>
 internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, MigrationOptions options)
 {
-    private static readonly string[] _ruleLists = ["policies", "raftmq_policies", "parameters"];
-    private static readonly string[] _ruleFields = ["pattern", "apply-to", "priority", "definition", "value", "raftmq_native"];
+    private static readonly string[] _ruleLists =
+        ["policies", "raftmq_policies", "parameters", "permissions", "topic_permissions"];
+    private static readonly string[] _ruleFields =
+        ["pattern", "apply-to", "priority", "definition", "value", "raftmq_native", "configure", "write", "read"];
 
     private readonly HashSet<string> _copied = [];
     private readonly HashSet<(string, string)> _native = [];
@@ -27,9 +29,10 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         JsonObject document = await source.GetAsync("api/definitions", cancellation) as JsonObject
             ?? throw new CommandFailedException(ExitCode.ClusterRefused, $"{source.HttpUrl} exports no definitions");
         Select(document);
+        List<ImportNote> notes = await LeaveOutQueuesOfConsumersAsync(document);
         Keep(document, (list, item) => !_copied.Contains(list + item.ToJsonString()));
         string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
-        List<ImportNote> notes = await KeepUsersOfTargetAsync(document, cancellation);
+        notes.AddRange(await KeepUsersOfTargetAsync(document, cancellation));
         notes.AddRange(KeepOwnPermissions(document));
         Rename(document);
         notes.AddRange(await KeepRulesOfTargetAsync(document, cancellation));
@@ -56,6 +59,16 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         }
     }
 
+    /// <summary>Keeps some queues with their bindings.</summary>
+    /// <param name="isKept">Gets the virtual host and the name of a queue.</param>
+    private static void KeepQueues(JsonObject document, Func<string, string, bool> isKept) =>
+        Keep(document, (list, item) => list switch
+        {
+            "queues" => isKept($"{item["vhost"]}", $"{item["name"]}"),
+            "bindings" => $"{item["destination_type"]}" != "queue" || isKept($"{item["vhost"]}", $"{item["destination"]}"),
+            _ => true,
+        });
+
     private void Select(JsonObject document)
     {
         if (options.VirtualHost is { } host)
@@ -74,14 +87,34 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
                     ExitCode.Configuration, $"--from: {source.HttpUrl} has no virtual host '{host}'");
         }
 
-        Keep(document, (list, item) => list switch
-        {
-            "queues" => options.Includes($"{item["name"]}"),
-            "bindings" => $"{item["destination_type"]}" != "queue" || options.Includes($"{item["destination"]}"),
-            _ => true,
-        });
+        KeepQueues(document, (_, name) => options.Includes(name));
         _native.UnionWith(Items(document, "queues").Where(queue => queue.ContainsKey("raftmq_native"))
             .Select(queue => ($"{queue["vhost"]}", $"{queue["name"]}")));
+    }
+
+    /// <summary>
+    /// Leaves out the auto-delete queues that have a consumer. Such a queue ends with its consumer, who declares a new one at the
+    /// target, often with another name. A copy would get messages for ever.
+    /// </summary>
+    private async Task<List<ImportNote>> LeaveOutQueuesOfConsumersAsync(JsonObject document)
+    {
+        HashSet<(string Host, string Name)> used = [];
+        foreach (JsonObject queue in Items(document, "queues").Where(queue => $"{queue["auto_delete"]}" == "true"))
+        {
+            (string Host, string Name) key = ($"{queue["vhost"]}", $"{queue["name"]}");
+            try
+            {
+                used.UnionWith(await source.CountAsync(key.Host, key.Name) is { ConsumerCount: 0 } ? [] : [key]);
+            }
+            catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+            {
+                // The move of this queue reports the failure.
+            }
+        }
+
+        KeepQueues(document, (host, name) => !used.Contains((host, name)));
+        return [.. used.Select(
+            queue => new ImportNote("queue", queue.Name, "is not copied, as it is auto-delete and has a consumer", queue.Host))];
     }
 
     /// <summary>
@@ -104,8 +137,8 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     }
 
     /// <summary>
-    /// Leaves out the policies, operator policies and limits that the target has. Otherwise a repeated command would lower a
-    /// length limit that was raised meanwhile, and the queue would drop messages that the source no longer has.
+    /// Leaves out the policies, limits and permissions that the target has. Otherwise a repeated command would lower a length
+    /// limit that was raised meanwhile, and the queue would drop messages that the source no longer has.
     /// </summary>
     private async Task<ImportNote[]> KeepRulesOfTargetAsync(JsonObject document, CancellationToken cancellation)
     {
@@ -117,13 +150,14 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         [
             .. kept.Where(rule => _ruleFields.Any(field => !JsonNode.DeepEquals(rule[field], existing[KeyOf(rule)][field])))
                 .Select(rule => new ImportNote(
-                    $"{rule["component"] ?? "policy"}", $"{rule["name"]}", "differs at the target, and stays as it is there",
-                    $"{rule["vhost"]}")),
+                    $"{rule["component"] ?? (rule["user"] is null ? "policy" : "permission")}", $"{rule["name"] ?? rule["user"]}",
+                    "differs at the target, and stays as it is there", $"{rule["vhost"]}")),
         ];
 
         static IEnumerable<JsonObject> RulesOf(JsonObject file) => _ruleLists.SelectMany(list => Items(file, list));
 
-        static (string, string, string) KeyOf(JsonObject rule) => ($"{rule["vhost"]}", $"{rule["component"]}", $"{rule["name"]}");
+        static (string, string, string, string?, string?) KeyOf(JsonObject rule) =>
+            ($"{rule["vhost"]}", $"{rule["component"]}", $"{rule["name"]}", (string?)rule["user"], (string?)rule["exchange"]);
     }
 
     /// <summary>Leaves out the permissions that would keep this command from publishing at the target.</summary>

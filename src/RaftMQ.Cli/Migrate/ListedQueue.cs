@@ -40,7 +40,9 @@ internal sealed class ListedQueue(JsonObject json)
 
     public bool HasTimeToLive { get; } = Setting(json, "message-ttl") is not null;
 
-    public bool Expires { get; } = Setting(json, "expires") is not null;
+    /// <summary>The time without use after which the queue is deleted; null for never.</summary>
+    public TimeSpan? Expiry { get; } =
+        Count(Setting(json, "expires")) is { } ms ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : null;
 
     /// <summary>How often a message may return before the queue gives it up; null for no limit.</summary>
     public long? DeliveryLimit { get; } = Count(json["delivery_limit"] ?? Setting(json, "delivery-limit"));

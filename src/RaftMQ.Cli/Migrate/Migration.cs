@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
@@ -38,6 +39,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ListInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefinitionsInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan TurnOfQueue = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxInterruption = TimeSpan.FromMinutes(1);
 
@@ -49,6 +51,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private readonly List<string> _warnings = [];
     private QueueMove[] _current = [];
     private MoveContext _context = null!;
+    private long _copiedAt = Stopwatch.GetTimestamp();
 
     private string HostPath => options.VirtualHost is { } host ? "/" + Uri.EscapeDataString(host) : "";
 
@@ -124,7 +127,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         WarnOf(queues.Where(queue => queue.HasTimeToLive), "the time to live of moved messages starts again");
         WarnOf(
-            queues.Where(queue => queue.Expires),
+            queues.Where(queue => queue.Expiry is not null),
             "x-expires deletes the queue at the target with its messages, unless a client uses it in time");
         WarnOf(
             queues.Where(queue => queue.DeliveryLimit < 10),
@@ -157,6 +160,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private async Task MoveWithProgressAsync(CancellationToken stop)
     {
         Task moving = MoveAsync(stop);
+        Task renewing = RenewAsync(() => moving.IsCompleted);
         while (await Task.WhenAny(moving, Task.Delay(RoundInterval, CancellationToken.None)) != moving)
         {
             QueueMove[] moves = _current;
@@ -168,8 +172,25 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
 
         output.EndProgress();
-        await moving;
+        await Task.WhenAll(moving, renewing);
         await ForEachAsync(move => move.CloseAsync(), CancellationToken.None);
+        if (options.Follows)
+        {
+            await FollowDefinitionsAsync(isDue: true, CancellationToken.None);
+        }
+    }
+
+    /// <summary>Keeps the queues with <c>x-expires</c> alive at the target, also while a round takes long.</summary>
+    private async Task RenewAsync(Func<bool> isOver)
+    {
+        for (bool isLast = false; !isLast; await Task.Delay(isLast ? TimeSpan.Zero : RoundInterval))
+        {
+            isLast = isOver();
+            foreach (QueueMove move in _current)
+            {
+                await move.RenewAsync(isLast);
+            }
+        }
     }
 
     private async Task MoveAsync(CancellationToken stop)
@@ -191,7 +212,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
             if (options.Follows && Stopwatch.GetElapsedTime(listed) >= ListInterval)
             {
-                await FindNewQueuesAsync(stop);
+                await FollowDefinitionsAsync(isDue: Stopwatch.GetElapsedTime(_copiedAt) >= DefinitionsInterval, stop);
                 listed = Stopwatch.GetTimestamp();
             }
 
@@ -202,13 +223,15 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
     }
 
-    private async Task FindNewQueuesAsync(CancellationToken stop)
+    /// <param name="isDue">Whether to copy the definitions even if no queue is new. An export is expensive for RabbitMQ.</param>
+    private async Task FollowDefinitionsAsync(bool isDue, CancellationToken stop)
     {
         try
         {
             ListedQueue[] queues = await ListAsync(hasDetails: false, stop);
-            if (queues.Any(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
+            if (isDue || queues.Any(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
             {
+                _copiedAt = Stopwatch.GetTimestamp();
                 ImportReport report = await _definitions.CopyAsync(stop);
                 report.Problems.ToList().ForEach(note => Warn($"new definitions are refused: {note.Line}"));
                 report.Skipped.ToList().ForEach(note => Warn($"left out: {note.Line}"));
@@ -229,7 +252,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             if (!stop.IsCancellationRequested)
             {
-                Warn($"cannot look for new queues, and will try again: {RemoteBroker.TextOf(failure)}");
+                Warn($"cannot look for new definitions: {RemoteBroker.TextOf(failure)}");
             }
         }
     }
@@ -238,17 +261,26 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         WarnOf(
             _current.Where(move => move.UsesExchange).Select(move => move.Queue),
-            $"messages have kept their routing key, and show the exchange {TargetQueue.ExchangePrefix}QUEUE");
-        List<LeftMessages> left = [];
+            $"messages have kept their routing key, and show the exchange {TargetQueue.ExchangePrefix}QUEUE; a consumer that "
+            + "publishes retries there needs the write permission for it");
+        WarnOf(
+            _current.Where(move => move is { Deduplicates: true, Moved: > 0 }).Select(move => move.Queue),
+            "the target drops a moved message if it has seen its deduplication id within the window");
+        List<LeftMessages> left =
+        [
+            .. _current.Where(move => move.HasVanished).Select(move => new LeftMessages(
+                move.Queue.VirtualHost, move.Queue.Name, "unknown", null,
+                "the queue has expired or was deleted at the target, after messages had moved into it")),
+        ];
         try
         {
+            // The exchanges come first, because a message goes from an exchange to a queue.
+            left.AddRange(await DelayedInExchangesAsync());
             await Task.Delay(source.IsRaftMq ? TimeSpan.Zero : StatisticsLag);
             foreach (ListedQueue queue in await ListAsync(hasDetails: false, CancellationToken.None))
             {
                 left.AddRange((await LeftInAsync(queue)).Where(each => each.Messages != 0));
             }
-
-            left.AddRange(await DelayedInExchangesAsync());
         }
         catch (CommandFailedException failure)
         {
@@ -306,11 +338,19 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     }
 
     /// <summary>RabbitMQ's plugin keeps delayed messages in their exchanges, where no client can read them.</summary>
-    private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync() => source.IsRaftMq ? []
-        : (await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None))
-            .Where(exchange => $"{exchange["type"]}" == "x-delayed-message")
-            .Select(exchange => new LeftMessages(
+    private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync()
+    {
+        JsonObject[] exchanges = source.IsRaftMq ? [] : Array.FindAll(
+            await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None),
+            exchange => $"{exchange["type"]}" == "x-delayed-message");
+        if (exchanges.Length > 0 && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
+        {
+            Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
+        }
+
+        return exchanges.Select(exchange => new LeftMessages(
                 $"{exchange["vhost"]}", null, "delayed", ListedQueue.Count(exchange["messages_delayed"]),
                 $"they wait in the exchange '{exchange["name"]}'; repeat the command when they are due, or use --follow"))
             .Where(left => left.Messages != 0);
+    }
 }

@@ -27,8 +27,6 @@ internal sealed record LeftMessages(string? Vhost, string? Queue, string Kind, l
 internal sealed partial class MigrationJson : JsonSerializerContext;
 
 /// <summary>What <c>raftmq migrate</c> prints.</summary>
-/// <param name="output">Gets the results.</param>
-/// <param name="progress">Gets the progress.</param>
 /// <param name="isTerminal">Whether <paramref name="progress"/> is a terminal, where one line is replaced.</param>
 internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bool isJson, bool isTerminal)
 {

@@ -29,10 +29,13 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private readonly HashSet<string> _deduplicationIds = [];
     private SourceQueue? _source;
     private Space _space;
-    private bool _deduplicates;
-    private bool _expires;
+    private TimeSpan? _expiry = queue.Expiry;
+    private long _renewedAt;
     private bool _hasLargeMessages;
     private int _sourceFailures;
+
+    /// <summary>How often the source has taken back messages that waited here, for example at its consumer timeout.</summary>
+    private int _returns;
     private string? _whyKept;
     private string? _failure;
 
@@ -48,6 +51,12 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     /// <summary>Whether messages went through an exchange of their own.</summary>
     public bool UsesExchange { get; private set; }
+
+    /// <summary>Whether the queue at the target drops a message whose id it has seen.</summary>
+    public bool Deduplicates { get; private set; }
+
+    /// <summary>Whether the queue has expired at the target, or was deleted there, after messages had moved into it.</summary>
+    public bool HasVanished { get; private set; }
 
     /// <summary>Why messages do not move; null if nothing is in their way.</summary>
     public string? Problem => _failure ?? _whyKept;
@@ -79,6 +88,29 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))
         {
             await FailAsync(failure);
+        }
+    }
+
+    /// <summary>
+    /// Keeps a queue with <c>x-expires</c> alive at the target, because publishing is no use of a queue. May run during a pass.
+    /// </summary>
+    /// <param name="isLast">Whether to renew even if the last renewal is recent.</param>
+    public async Task RenewAsync(bool isLast)
+    {
+        if (_expiry is not { } expiry || (!isLast && _renewedAt != 0 && Stopwatch.GetElapsedTime(_renewedAt) < expiry / 4))
+        {
+            return;
+        }
+
+        try
+        {
+            bool hasMessages = Moved > 0;
+            HasVanished |= await context.Target.CountAsync(targetHost, queue.Name) is null && hasMessages;
+            _renewedAt = Stopwatch.GetTimestamp();
+        }
+        catch (Exception failure) when (RemoteBroker.IsRemote(failure))
+        {
+            // The passes report a lost connection.
         }
     }
 
@@ -145,7 +177,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         _space = new Space(
             Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - (long)state["ready"]! - (long)state["delayed"]!),
             ((long?)settings["maxBytes"] ?? long.MaxValue) - (long)state["bytes"]!);
-        (_deduplicates, _expires) = ((long?)settings["deduplicationWindowMs"] > 0, (long?)settings["expiresUnusedMs"] > 0);
+        Deduplicates = (long?)settings["deduplicationWindowMs"] > 0;
+        _expiry = (long?)settings["expiresUnusedMs"] is > 0 and long ms ? TimeSpan.FromMilliseconds(ms) : null;
         return true;
     }
 
@@ -153,13 +186,16 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     {
         if (_source is { IsOpen: false })
         {
-            (_source, _whyKept) = (null, null);
-        }
+            _returns += _whyKept is not null || _source.HasWaiting ? 1 : 0;
+            if (_returns >= MaxSourceFailures)
+            {
+                HasGivenUp = true;
+                _failure = $"the source has taken waiting messages back {_returns} times, and its delivery limit may drop them"
+                    + (_whyKept is null ? "" : $"; {_whyKept}");
+                return;
+            }
 
-        if (_expires && Moved > 0)
-        {
-            // Publishing is no use of a queue, so the queue could expire with the moved messages.
-            await context.Target.CountAsync(targetHost, queue.Name);
+            (_source, _whyKept) = (null, null);
         }
 
         if (await CountAsync() is not { } counts || _failure is not null || (Ready == 0 && _source?.HasWaiting != true))
@@ -300,7 +336,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                 ? "a property of a message is not UTF-8, and would change; move such messages with a shovel"
             : headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] })
                 ? "a message has a header CC or BCC that is not a list, which AMQP does not allow"
-            : _deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
+            : Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
                 && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}")
                 ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
             : null;
@@ -352,7 +388,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         if (hasOverflowed || (!_source.HasWaiting && !_source.IsSubscribed && _whyKept is null))
         {
             await CloseAsync();
-            (_hasLargeMessages, _whyKept) = (_hasLargeMessages || hasOverflowed, null);
+            (_hasLargeMessages, _whyKept, _returns) = (_hasLargeMessages || hasOverflowed, null, hasOverflowed ? _returns : 0);
         }
 
         return hasOverflowed;

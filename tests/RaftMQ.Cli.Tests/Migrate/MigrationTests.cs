@@ -122,6 +122,52 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_repeated_command_does_not_reset_a_permission_that_was_changed_at_the_target()
+    {
+        await _source.SendAsync("PUT", "api/users/alice", """{"password":"of-alice","tags":""}""");
+        await _source.SendAsync("PUT", "api/permissions/%2F/alice", """{"configure":"","write":"^a$","read":""}""");
+        await RunAsync();
+        await _target.SendAsync("PUT", "api/permissions/%2F/alice", """{"configure":"","write":"^b$","read":""}""");
+
+        MigrationReport report = await RunAsync();
+
+        $"{(await _target.GetAsync("api/permissions/%2F/alice"))?["write"]}".ShouldBe("^b$");
+        report.Definitions.Warnings.ShouldContain(note => note.Kind == "permission" && note.Name == "alice");
+    }
+
+    [Fact]
+    public async Task An_auto_delete_queue_with_a_consumer_is_not_copied()
+    {
+        await _source.FillAsync("events", [], isAutoDelete: true);
+        IChannel channel = await _source.OpenAsync();
+        await channel.QueueBindAsync("events", "amq.fanout", "", cancellationToken: Cancelled);
+        await channel.BasicConsumeAsync("events", autoAck: true, new AsyncDefaultBasicConsumer(channel), Cancelled);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Definitions.Accepted, await _target.CountAsync("events", "ready")).ShouldBe((true, null));
+    }
+
+    [Fact]
+    public async Task Following_copies_a_new_binding_and_reports_a_queue_that_has_vanished_at_the_target()
+    {
+        await _source.FillAsync("jobs", []);
+        await _source.FillAsync("short", ["a"], new() { ["x-expires"] = 600_000 });
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(
+            async () => (await _source.CountAsync("short", "ready"), await _source.CountAsync("short", "held")) == (0, 0),
+            () => "nothing has moved");
+
+        await _source.SendAsync("POST", "api/bindings/%2F/e/amq.fanout/q/jobs");
+        await _target.SendAsync("DELETE", "api/queues/%2F/short");
+        await stop.CancelAsync();
+
+        (await running).Left.ShouldHaveSingleItem().Why.ShouldContain("deleted at the target");
+        (await _target.GetAsync("api/bindings/%2F/e/amq.fanout/q/jobs"))!.AsArray().Count.ShouldBe(1);
+    }
+
+    [Fact]
     public async Task A_full_queue_of_the_target_drops_nothing()
     {
         await _source.FillAsync("jobs", Numbers(3), new() { ["x-max-length"] = 3 });
