@@ -51,9 +51,10 @@ public sealed partial class MessageBroker
         Metrics = new NodeMetrics(Node, Monitor, Clients, withRabbitMqNames);
 
     /// <summary>Starts taking the samples from which all rates come. Dispose the returned object to stop.</summary>
-    public IDisposable StartHistory()
+    /// <param name="onError">Gets an internal error of a sample.</param>
+    public IDisposable StartHistory(Action<Exception> onError)
     {
-        History.Start();
+        History.Start(onError);
         return History;
     }
 }

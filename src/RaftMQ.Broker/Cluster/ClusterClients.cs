@@ -19,6 +19,23 @@ internal sealed class ClusterClients(PeerQuestions peers, long heapBytes)
 
     private readonly long _maxListBytes = Math.Clamp(heapBytes / 16, 4 << 20, 128 << 20);
 
+    /// <summary>Limits the concurrent requests, because their replies share the links between the nodes with the log.</summary>
+    private readonly Turns _turns = new(places: 32, placesOfUser: 16);
+
+    /// <summary>Runs a request of a user when it is that user's turn.</summary>
+    public async Task<T> InTurnAsync<T>(string user, Func<ClusterClients, Task<T>> ask, CancellationToken cancellation)
+    {
+        await _turns.EnterAsync(user, cancellation);
+        try
+        {
+            return await ask(this);
+        }
+        finally
+        {
+            _turns.Leave(user);
+        }
+    }
+
     /// <param name="nodes">The nodes to ask; null for all.</param>
     public async Task<ClientList> ListAsync(ClientQuery query, IEnumerable<uint>? nodes = null)
     {

@@ -87,7 +87,6 @@ public sealed class Trend
         : null;
 
     /// <summary>The samples of a figure, the newest first. The list ends early if the history is shorter.</summary>
-    /// <param name="figure">The figure.</param>
     /// <param name="age">How long before the newest sample the oldest one may be.</param>
     /// <param name="step">The wanted time between two samples. The history may have fewer.</param>
     public IEnumerable<(long UnixMs, long Value)> SamplesOf(Figure figure, TimeSpan age, TimeSpan step)

@@ -34,10 +34,11 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
     /// <summary>The budget for a heap of this size: 1/64 of the heap, from 1 to 16 MiB.</summary>
     public static long BudgetOf(long heapBytes) => Math.Clamp(heapBytes / 64, 1 << 20, 16 << 20);
 
-    public void Start()
+    /// <param name="onError">Gets an internal error of a sample. The next sample is still taken.</param>
+    public void Start(Action<Exception> onError)
     {
         _isRunning = true;
-        _ = RunAsync(_stop.Token);
+        _ = RunAsync(onError, _stop.Token);
     }
 
     /// <summary>The history as it is now. Call this right after reading the statistics that the view is for.</summary>
@@ -80,11 +81,20 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
         return next is not null;
     }
 
-    private async Task RunAsync(CancellationToken stop)
+    private async Task RunAsync(Action<Exception> onError, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
-            TimeSpan pause = await SampleAsync() ? Samples.Interval : _retry;
+            TimeSpan pause = Samples.Interval;
+            try
+            {
+                pause = await SampleAsync() ? pause : _retry;
+            }
+            catch (Exception error)
+            {
+                onError(error);
+            }
+
             await Task.Delay(pause, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

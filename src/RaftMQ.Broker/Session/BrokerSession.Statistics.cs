@@ -71,14 +71,14 @@ public sealed partial class BrokerSession
     {
         await Caller.RequireAsync(UserRole.Monitor, Aborted);
         await _connection.ReserveResponseAsync();
-        return await _broker.AllClients.ListAsync(query);
+        return await AskNodesAsync(all => all.ListAsync(query));
     }
 
     /// <summary>The AMQP consumers of a virtual host on all nodes; null means all visible virtual hosts.</summary>
     public async Task<ClientList> ListConsumerDetailsAsync(uint? virtualHost)
     {
         uint[] hosts = await ListAsync(virtualHost, state => state.VirtualHosts().Select(host => host.Id), id => id);
-        return await _broker.AllClients.ListAsync(new ClientQuery(ClientDepth.Consumers) { VirtualHosts = hosts });
+        return await AskNodesAsync(all => all.ListAsync(new ClientQuery(ClientDepth.Consumers) { VirtualHosts = hosts }));
     }
 
     /// <summary>
@@ -92,7 +92,7 @@ public sealed partial class BrokerSession
             : queue.Consumers > FewConsumers ? await ScanAsync(NodesOf)
             : await ReadAsync(NodesOf);
         var query = new ClientQuery(ClientDepth.Consumers) { VirtualHosts = [queue.Name.VirtualHost], Queue = $"{queue.Name}" };
-        return await _broker.AllClients.ListAsync(query, nodes);
+        return nodes is [] ? new([], []) : await AskNodesAsync(all => all.ListAsync(query, nodes));
 
         uint[] NodesOf(QueueEngine state) =>
         [
@@ -109,7 +109,8 @@ public sealed partial class BrokerSession
     /// <returns>The totals, and a text for each node that is missing from them.</returns>
     public async Task<(ClientTotals Totals, string[] Warnings)> CountClientsAsync(IEnumerable<uint> virtualHosts)
     {
-        (ClientTotals totals, string[] warnings) = await _broker.AllClients.CountAsync([.. virtualHosts.Where(Caller.MaySee)]);
+        (ClientTotals totals, string[] warnings) =
+            await AskNodesAsync(all => all.CountAsync([.. virtualHosts.Where(Caller.MaySee)]));
         return (Caller.Role >= UserRole.Monitor ? totals : totals with { Churn = [] }, warnings);
     }
 
@@ -121,6 +122,9 @@ public sealed partial class BrokerSession
         await _broker.AllClients.CloseAsync(name, reason);
         return Done;
     });
+
+    private Task<T> AskNodesAsync<T>(Func<ClusterClients, Task<T>> ask) =>
+        _broker.AllClients.InTurnAsync(Caller.Login.User, ask, Aborted);
 }
 
 /// <summary>The statistics of a virtual host, and the numbers of its objects.</summary>

@@ -31,9 +31,11 @@ public sealed record ImportReport(
 /// <param name="Unsupported">Whether the item is valid for RabbitMQ, so that <c>skip-unsupported</c> leaves it out.</param>
 public sealed record ImportNote(string Kind, string Name, string Text, string? Vhost = null, bool Unsupported = false)
 {
-    /// <summary>Whether the item is valid, and is refused only because the cluster has no room for it now.</summary>
+    /// <summary>
+    /// Whether any client could have caused the refusal, by reaching a limit or by deleting a queue or an exchange.
+    /// </summary>
     [JsonIgnore]
-    public bool IsOverLimit { get; init; }
+    public bool DependsOnClients { get; init; }
 
     /// <summary>The item and the text, in one line.</summary>
     [JsonIgnore]

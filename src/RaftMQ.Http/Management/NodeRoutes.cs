@@ -63,10 +63,14 @@ internal sealed class NodeRoutes(HttpService service)
                 .. _exchangeTypes.Select(name =>
                     new JsonObject { ["name"] = name, ["description"] = $"AMQP {name} exchange", ["enabled"] = true }),
             ]),
-            ["listeners"] = await ListenersAsync(context),
             ["contexts"] = new JsonArray(),
         };
-        ManagementResponse.Write(context, await StatisticsJson.AddOverviewAsync(context, overview));
+
+        // Both wait for a node that hangs, so they run at the same time.
+        Task<JsonArray> listeners = ListenersAsync(context);
+        await Task.WhenAll(StatisticsJson.AddOverviewAsync(context, overview), listeners);
+        overview["listeners"] = await listeners;
+        ManagementResponse.Write(context, overview);
     }
 
     /// <summary>Accepts only the name that the cluster has, so that a tool can write back what it has read.</summary>

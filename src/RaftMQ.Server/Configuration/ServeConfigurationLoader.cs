@@ -25,7 +25,6 @@ internal static class ServeConfigurationLoader
 
     /// <summary>Reads and checks a configuration.</summary>
     /// <param name="path">The file; null for none.</param>
-    /// <param name="environment">The environment variables.</param>
     /// <param name="join">The value of <c>join</c> on the command line, which overrides the file and the environment.</param>
     /// <param name="tlsFolder">The value of <c>tls.folder</c> on the command line, which also overrides both.</param>
     /// <param name="root">The folder that contains RabbitMQ's folders <c>etc</c> and <c>var</c>. Only tests change it.</param>

@@ -73,7 +73,7 @@ internal static partial class NodeProcess
         var service = new HttpService(broker, connections) { Scheme = plan.Scheme };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
         using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics(plan.RabbitMqMetrics) : null;
-        using IDisposable history = broker.StartHistory();
+        using IDisposable history = broker.StartHistory(error => LogSampleFailed(logger, error));
         var ports = new PortSecurity(plan, logger);
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
@@ -254,6 +254,9 @@ internal static partial class NodeProcess
         NodeEndReason.DiskFailed => ExitCode.DiskFailed,
         _ => ExitCode.InternalError,
     };
+
+    [LoggerMessage(Level = LogLevel.Error, EventName = "SampleFailed", Message = "internal error in a sample of the rates")]
+    private static partial void LogSampleFailed(ILogger logger, Exception error);
 
     [LoggerMessage(Level = LogLevel.Information, EventName = "Stopping", Message = "stopping: {Why}")]
     private static partial void LogStopping(ILogger logger, string why);

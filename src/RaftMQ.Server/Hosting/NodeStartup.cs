@@ -120,10 +120,10 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
             LogNote(logger, LogLevel.Warning, file, $"{report.Omitted} more notes are not shown");
         }
 
-        if (!report.Accepted && report.Problems.All(note => note.IsOverLimit))
+        if (!report.Accepted && report.Problems.All(note => note.DependsOnClients))
         {
-            // Clients can reach a limit, and only a running node lets them free space.
-            LogIncomplete(logger, file, "nothing is imported, because of the limits above");
+            // No client may keep a node from starting.
+            LogIncomplete(logger, file, "nothing is imported, because of the problems above");
             return;
         }
 

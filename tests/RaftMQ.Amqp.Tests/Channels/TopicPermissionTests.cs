@@ -60,6 +60,22 @@ public sealed class TopicPermissionTests
         (await RefusalOfAsync(() => PublishAsync(channel, Topic, "k"))).ShouldStartWith("403");
     }
 
+    [Fact]
+    public async Task A_topic_permission_holds_after_its_exchange_is_declared_again_as_a_topic_exchange()
+    {
+        await using AmqpCluster cluster = await StartAsync();
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "x", "^mine$", "")));
+        await using IConnection connection = await cluster.LogInAsync(User);
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.ExchangeDeclareAsync("x", ExchangeType.Direct, cancellationToken: TestContext.Current.CancellationToken);
+        await PublishAsync(channel, "x", "theirs");
+
+        await channel.ExchangeDeleteAsync("x", cancellationToken: TestContext.Current.CancellationToken);
+        await channel.ExchangeDeclareAsync("x", ExchangeType.Topic, cancellationToken: TestContext.Current.CancellationToken);
+
+        (await RefusalOfAsync(() => PublishAsync(channel, "x", "theirs"))).ShouldStartWith("403");
+    }
+
     private static async Task<AmqpCluster> StartAsync()
     {
         AmqpCluster cluster = await SecuredCluster.StartAsync();

@@ -25,7 +25,7 @@ public sealed class ToolRequestTests
     {
         await using Service service = await StartAsync();
         service.Node.Status = service.Node.Status with { IsCaughtUp = true };
-        using IDisposable history = service.Broker.StartHistory();
+        using IDisposable history = service.Broker.StartHistory(error => Assert.Fail($"{error}"));
         await Eventually.TrueAsync(
             async () => (await service.Get("/api/queues")).Body.Contains("publish_details", StringComparison.Ordinal),
             () => "the node has no rates");

@@ -103,6 +103,18 @@ public sealed class NodeStartupTests : IDisposable
     }
 
     [CiFact]
+    public async Task A_client_that_has_deleted_the_queue_of_a_binding_cannot_keep_the_node_from_starting()
+    {
+        _root.Write("d.json", """
+            {"bindings": [{"vhost": "/", "source": "amq.fanout", "destination": "gone", "destination_type": "queue"}]}
+            """);
+        await using RunningNode node = await StartAsync(Definitions);
+
+        await node.Log.UntilLine("Error", "the queue 'gone' does not exist");
+        await node.Log.UntilLine(Complete);
+    }
+
+    [CiFact]
     public async Task Three_nodes_that_start_at_once_create_the_first_user_once()
     {
         string[] members = [.. Enumerable.Range(1, 3).Select(MemberOf)];

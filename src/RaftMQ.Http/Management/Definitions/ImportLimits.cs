@@ -37,7 +37,7 @@ internal sealed class ImportLimits(ImportState state, ImportNotes notes)
     {
         if (_reported.Add((item.Host, text)))
         {
-            notes.OverLimit(item, $"from this {item.Kind} on, {text}");
+            notes.RefuseForNow(item, $"from this {item.Kind} on, {text}");
         }
     }
 

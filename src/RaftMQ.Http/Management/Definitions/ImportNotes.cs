@@ -30,8 +30,8 @@ internal sealed class ImportNotes(ImportOptions options)
     /// <summary>Refuses the file because of an invalid item.</summary>
     public void Refuse(ImportItem item, string text) => Add(_problems, item.NoteOf(text));
 
-    /// <summary>Refuses the file because a valid item exceeds a limit.</summary>
-    public void OverLimit(ImportItem item, string text) => Add(_problems, item.NoteOf(text) with { IsOverLimit = true });
+    /// <summary>Refuses the file because of a valid item; see <see cref="ImportNote.DependsOnClients"/>.</summary>
+    public void RefuseForNow(ImportItem item, string text) => Add(_problems, item.NoteOf(text) with { DependsOnClients = true });
 
     /// <summary>Refuses the file because of an unsupported item, or notes that the item is left out.</summary>
     public void Unsupported(ImportItem item, string text) =>

@@ -315,7 +315,6 @@ internal sealed class TopologyReader
             : null;
 
     /// <summary>Whether the source or the target of a binding will exist. If not, the report says why.</summary>
-    /// <exception cref="ProblemException">The queue or exchange is neither in the file nor in the cluster.</exception>
     private bool CanBind(ImportItem binding, ImportItem end)
     {
         if (_leftOut.Contains(end))
@@ -332,7 +331,11 @@ internal sealed class TopologyReader
 
         // An invalid queue or exchange of the file is a problem already.
         bool exists = end.Kind == Queue ? _queues.ContainsKey(end) : SettingsOf(end) is not null;
-        return exists || _inFile.Contains(end) ? exists
-            : throw ImportPlan.Invalid($"the {end.Kind} '{end.Name}' does not exist", $"add it to the list {end.Kind}s");
+        if (!exists && !_inFile.Contains(end))
+        {
+            Notes.RefuseForNow(binding, $"the {end.Kind} '{end.Name}' does not exist; add it to the list {end.Kind}s");
+        }
+
+        return exists;
     }
 }

@@ -19,7 +19,7 @@ internal static class RabbitMqData
     };
 
     /// <summary>Returns the default data folder of a container. It is inside the folder that RabbitMQ would use.</summary>
-    /// <param name="home">RabbitMQ's home folder.</param>
+    /// <param name="home"><c>/var/lib/rabbitmq</c>, except in tests.</param>
     /// <param name="chosenFolder">The data folder that a setting names; empty for none.</param>
     /// <exception cref="CommandFailedException">RabbitMQ has left data.</exception>
     public static string FindFolder(RabbitMqKeys keys, string home, string chosenFolder)

@@ -29,7 +29,7 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task A_node_takes_samples_without_being_asked_and_reads_no_queue_while_nothing_changes()
     {
-        using IDisposable history = _node.Access.StartHistory();
+        using IDisposable history = _node.Access.StartHistory(error => Assert.Fail($"{error}"));
         await TickAsync();
         int reads = Http.Node.LocalReads;
 
