@@ -72,6 +72,8 @@ internal sealed class SharedFileSystem(IFileSystem files) : IFileSystem
 
         public int Read(long offset, Span<byte> buffer) => file.Read(offset, buffer);
 
+        public void Prefetch(long offset, int length) => file.Prefetch(offset, length);
+
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
             long end = offset + bytes.Length;

@@ -105,6 +105,15 @@ public sealed record ReplicaOptions
     /// </summary>
     public long SnapshotLogBytes { get; init; } = 64 * 1024 * 1024;
 
+    /// <summary>How long no entry must be applied before the replica takes a snapshot only to shrink its folder.</summary>
+    public int ShrinkAfterMilliseconds { get; init; } = 10_000;
+
+    /// <summary>
+    /// How long an acknowledgement waits for another request, so that both share one log entry and one sync. See
+    /// <see cref="Requests.QueueRequest.MayLinger"/>.
+    /// </summary>
+    public int LingerMilliseconds { get; init; } = 20;
+
     /// <summary>
     /// How large the state may grow on this node (<see cref="QueueEngine.MemoryBytes"/>). The smallest budget of a voter becomes
     /// the limit of the cluster.

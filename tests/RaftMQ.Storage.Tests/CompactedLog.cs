@@ -46,9 +46,17 @@ internal sealed class CompactedLog : IDisposable
 
     public WriteAheadLog Log => _log.Log;
 
+    public WalOptions Options => _log.Options;
+
     public RecoveredLog Recovered { get; private set; } = null!;
 
     public long CopiedBytes => _compaction.CopiedBytes;
+
+    /// <summary>Whether the log prepares its spare segments in the background. Only then does it reuse freed files.</summary>
+    public bool ReusesFiles { get; init; }
+
+    /// <inheritdoc cref="LogCompaction.IsThorough"/>
+    public bool IsThorough { get; set; }
 
     public int LiveCount => _waiting.Count;
 
@@ -139,6 +147,11 @@ internal sealed class CompactedLog : IDisposable
             return;
         }
 
+        while (ReusesFiles && Log.PrepareSpares())
+        {
+        }
+
+        _compaction.IsThorough = IsThorough;
         _compaction.Begin(oldest.Metadata.Last.Index, ListOf(oldest.Waiting.Reverse()));
         while (_compaction.IsRunning)
         {
@@ -271,6 +284,18 @@ internal sealed class CompactedLog : IDisposable
         PartReader read = message.Entry < Log.FirstIndex ? _bodies.ReadParts : Log.ReadParts;
         read([message], bytes, 1);
         return bytes.ShouldHaveSingleItem();
+    }
+
+    /// <summary>Reads the waiting messages that match, and checks their bytes.</summary>
+    /// <returns>The total size of the messages.</returns>
+    public long ReadAll(Func<EntryPart, bool> match)
+    {
+        EntryPart[] wanted = [.. _waiting.Where(match)];
+        var bytes = new List<ReadOnlyMemory<byte>>();
+        Read(Log, _bodies, wanted, bytes);
+        bytes.Count.ShouldBe(wanted.Length);
+        wanted.Zip(bytes).ShouldAllBe(message => IsAsWritten(message.First, message.Second));
+        return wanted.Sum(message => (long)message.Length);
     }
 
     /// <summary>Whether the bytes are those of a message that was written.</summary>

@@ -11,7 +11,7 @@ namespace RaftMQ.Replica.Disk;
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
     /// <inheritdoc/>
-    public override bool IsUrgent => false;
+    public override bool IsUrgent => Update.HasNewSegment;
 }
 
 /// <summary>The log worker needs more spare segments for its next write.</summary>

@@ -79,7 +79,11 @@ public sealed record SnapshotDropped : DiskWork;
 /// written at a time.
 /// </summary>
 /// <param name="FreesSpace">Whether the snapshot is taken to free disk space. If true, all older snapshots are deleted.</param>
-public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork;
+public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork
+{
+    /// <summary>Whether a backup waits for the snapshot. If not, a compaction in progress is finished first.</summary>
+    public bool IsAwaited { get; init; }
+}
 
 /// <summary>
 /// Deletes the files of a damaged folder that were set aside. The replica requests the deletion when this server is a voter again

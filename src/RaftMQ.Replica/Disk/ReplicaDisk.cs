@@ -27,6 +27,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// <summary>A snapshot that waits to be written, because its last entry is not durable in this node's log yet.</summary>
     private SnapshotSave? _early;
     private int _scrubRests;
+    private long _ticksWithoutWrite;
     private DiskSpaceInput? _reportedSpace;
     private LogIndex _reportedRelease;
 
@@ -59,6 +60,12 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// </summary>
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
+    /// <summary>
+    /// After how many ticks without a write the disk frees the space that it kept for speed. Default 200: with ticks of 50 ms,
+    /// ten seconds.
+    /// </summary>
+    public int IdleTicks { get; init; } = 200;
+
     private WriteAheadLog Log => _folder.Log;
 
     /// <inheritdoc/>
@@ -70,6 +77,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             {
                 case LogWritten written:
                     Log.Apply(written.Update);
+                    _ticksWithoutWrite = 0;
                     break;
                 case LogReplaced replaced:
                     OnLogReplaced(replaced, results);
@@ -99,6 +107,11 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         if (_installing is not null)
         {
             return false;
+        }
+
+        if (isTick)
+        {
+            _upkeep.OnTick(isIdle: ++_ticksWithoutWrite > IdleTicks);
         }
 
         bool upkeepIsUnderWay = _upkeep.HasWork;

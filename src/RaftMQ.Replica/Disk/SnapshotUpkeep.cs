@@ -21,6 +21,7 @@ internal sealed class SnapshotUpkeep
     private readonly List<(LogPosition Snapshot, LiveBodies Live)> _live = [];
     private readonly DeletionPause _pause = new();
     private IEnumerator<Message>? _toList;
+    private bool _isSnapshotUrgent;
 
     public SnapshotUpkeep(ReplicaFolder folder)
     {
@@ -51,31 +52,47 @@ internal sealed class SnapshotUpkeep
     public void Begin(SnapshotSave save, int chunkBytes)
     {
         _live.Add((save.Metadata.Last, new LiveBodies()));
+        _isSnapshotUrgent = save.FreesSpace || save.IsAwaited;
         _toList = save.State.Messages().GetEnumerator();
         Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
+    }
+
+    /// <summary>Frees the space that is kept only for speed: files that wait for reuse, and dead parts of body files.</summary>
+    /// <param name="isIdle">Whether the log was not written for a while.</param>
+    public void OnTick(bool isIdle)
+    {
+        _folder.Log.TrimSpares(isIdle);
+        bool becomesIdle = isIdle && !_folder.Compaction.IsThorough;
+        _folder.Compaction.IsThorough = isIdle;
+        if (becomesIdle)
+        {
+            Compact();
+        }
     }
 
     /// <summary>Whether the next step must wait, so that commits can use the disk.</summary>
     /// <param name="isTick">Whether 50 ms have passed since the last tick.</param>
     public bool MustWait(bool isTick) =>
-        _pause.Update(_folder.Compaction.FreedBytes, isTick) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
+        _pause.Update(_folder.Log.DeletedBytes, isTick) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
 
     /// <summary>Does one small step of writing a snapshot or of compaction.</summary>
     /// <param name="stepBytes">The number of bytes of a snapshot to write in this step.</param>
     /// <returns>The size of the snapshot if this step completed it; 0 if the disk had no space for it; otherwise null.</returns>
     public long? Step(int stepBytes)
     {
-        if (_toList is not null)
+        // Compaction goes first. With a large backlog one snapshot follows the other, so compaction would never get a turn.
+        bool isUrgent = IsSaving && (_isSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
+        if (_folder.Compaction.IsRunning && !isUrgent)
+        {
+            _folder.Compaction.Step();
+        }
+        else if (_toList is not null)
         {
             ListBodies();
         }
         else if (IsSaving)
         {
             return Save(stepBytes);
-        }
-        else if (_folder.Compaction.IsRunning)
-        {
-            _folder.Compaction.Step();
         }
 
         return null;

@@ -39,6 +39,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int MaxBacklogFactor = 4;
 
     /// <summary>
+    /// The maximum size of the log between two very large snapshots, as a multiple of the snapshot. With a shorter log, the disk
+    /// would spend most of its time on snapshots.
+    /// </summary>
+    private const int LargeSnapshotFactor = 8;
+
+    /// <summary>
     /// The divisor for padding when deciding whether a snapshot is due. Each write begins on a new page of the log, so small
     /// writes leave most of the log empty. This padding takes disk space but hardly any startup time, so only a quarter of it
     /// counts.
@@ -66,6 +72,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private long _loggedBytes;
     private long _lastSnapshotBytes;
     private long _noSnapshotBeforeMs;
+    private long _appliedMs = context.NowMs;
     private (SnapshotMark Mark, EngineSnapshot State)? _saving;
     private bool _savingFreesSpace;
     private SnapshotMark _newest;
@@ -124,7 +131,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             long bytes = Math.Min(_lastSnapshotBytes, SnapshotStore.FileBytesOf(context.Machine.MaxSnapshotBytes));
             long usual = context.Options.SnapshotLogBytes;
             long soonest = usual / SmallStateShare;
-            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), MaxBacklogFactor * usual);
+            long longest = Math.Max(MaxBacklogFactor * usual, LargeSnapshotFactor * bytes);
+            long ofBacklog = Math.Min(Math.Min(LiveBytes / 2, BacklogShare * bytes), longest);
             return Math.Max(Math.Max(bytes, ofBacklog), Math.Clamp(SmallStateShare * bytes, soonest, Math.Max(soonest, usual)));
         }
     }
@@ -134,6 +142,13 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// messages. So disk usage stays proportional to the backlog, and a follower that catches up gets few consumed messages.
     /// </summary>
     private long MaxHeldBackBytes => Math.Max(DueBytes, LiveBytes);
+
+    /// <summary>
+    /// Whether the log is idle, and keeps enough consumed messages or padding to be worth a snapshot. Without new entries, no
+    /// other rule would free this space.
+    /// </summary>
+    private bool ShouldShrink => context.NowMs - _appliedMs >= context.Options.ShrinkAfterMilliseconds
+        && _older.HoldsBack(Now) >= Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, StateBytes);
 
     /// <summary>Continues from a snapshot: at a start, or after a snapshot from the leader was installed.</summary>
     public void Restore(RestoredState restored)
@@ -149,7 +164,8 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     public void OnApplied(in LogEntry entry)
     {
-        _loggedBytes += WriteAheadLog.RecordOverheadBytes + entry.Payload.Length;
+        _loggedBytes += WriteAheadLog.SpaceFor(entry.Payload.Length);
+        _appliedMs = context.NowMs;
         _appliedTime = Applier.TimeFor(context.Machine, entry.Time);
         if (entry.Kind is EntryKind.Bootstrap or EntryKind.Membership)
         {
@@ -171,16 +187,16 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
             return;
         }
 
-        bool isDue = isWanted || MustFreeSpace || _loggedBytes - _newest.LoggedBytes >= DueBytes
+        bool isDue = isWanted || MustFreeSpace || ShouldShrink || _loggedBytes - _newest.LoggedBytes >= DueBytes
             || _newest.HoldsBack(Now, PaddingShare) >= MaxHeldBackBytes;
         bool isNew = context.Applied.Index > Newest.Index && context.NowMs >= _noSnapshotBeforeMs && !isTruncating;
 
         // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
         {
-            TakeSnapshot();
+            TakeSnapshot(isWanted);
         }
-        else if (_older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
+        else if (ShouldShrink || _older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
             // Free the space now: many messages were consumed at once, and there may be no further entries that make a snapshot
             // due. The threshold is doubled, because up to MaxHeldBackBytes is normal between two snapshots.
@@ -223,7 +239,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         context.Core.FollowerNeedsOlderLog && !MustFreeSpace
         && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes);
 
-    private void TakeSnapshot()
+    private void TakeSnapshot(bool isWanted)
     {
         // A snapshot that frees space replaces all older snapshots, so all data that it does not refer to can be deleted.
         bool freesSpace = MustFreeSpace && !contents.IsWaitingUpTo(context.Applied.Index);
@@ -232,7 +248,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         _savingFreesSpace = freesSpace;
         _noSnapshotBeforeMs = MustFreeSpace ? context.NowMs + FreeingPauseMs : 0;
         var metadata = new SnapshotMetadata(context.Applied, _appliedTime, state.StateHash, Configurations);
-        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace));
+        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace) { IsAwaited = isWanted });
     }
 
     private void DropOlderSnapshot()

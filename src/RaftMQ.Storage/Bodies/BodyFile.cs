@@ -31,52 +31,26 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
     {
         using IFile file = files.Open(Name);
         SegmentHeader header = HeaderOf(file);
-        _index ??= BuildIndex(file, header);
-        while (search.Next is { } next && Covers(next.Entry))
+        SparseIndex index = _index ??= BuildIndex(file, header);
+        EntryPart? missing = search.ReadFrom(
+            file, header, entry => Covers(entry) ? index.Before(entry) ?? throw MissingPart(entry) : null, static _ => true);
+        if (missing is { } part)
         {
-            IndexPoint point = _index.Before(next.Entry) ?? throw MissingPart(next);
-            var reader = new SegmentReader(file, header, sizes.EntryWindowBytes);
-            reader.Seek(point.Offset, point.PreviousCrc, point.UnitStart);
-            ReadFrom(reader, search);
+            throw MissingPart(part.Entry);
         }
     }
 
-    /// <summary>
-    /// Reads records sequentially. Stops when all parts are found, or when the sparse index offers a starting point closer to the
-    /// next wanted part.
-    /// </summary>
-    private void ReadFrom(SegmentReader reader, PartSearch search)
-    {
-        while (search.Next is { } next && Covers(next.Entry) && !_index!.Before(next.Entry)!.Value.IsAfter(0, reader.End))
-        {
-            if (!reader.TryNext(out RecordHeader record, out ReadOnlySpan<byte> payload))
-            {
-                throw MissingPart(next);
-            }
-
-            bool isBefore = record.Type is not (RecordType.Entry or RecordType.Part) || record.Index < next.Entry.Value;
-            if (isBefore)
-            {
-                search.Skip(record);
-            }
-            else if (!search.Take(record, payload))
-            {
-                throw MissingPart(search.Next!.Value);
-            }
-        }
-    }
-
-    /// <summary>Reads the whole file once to build its index.</summary>
+    /// <summary>Reads the headers of all records once.</summary>
     private SparseIndex BuildIndex(IFile file, in SegmentHeader header)
     {
         var index = new SparseIndex(sizes.IndexIntervalBytes);
-        var reader = new SegmentReader(file, header, sizes.ReadWindowBytes);
+        var reader = new SegmentReader(file, header, RecordHeader.Size);
         uint previousCrc = reader.LastCrc;
         ulong last = 0;
-        while (reader.TryNext(out RecordHeader record, out _))
+        while (reader.TryNextHeader(out RecordHeader record))
         {
             // Add an index point only for the first part of an entry, because a read of the entry must start at that part.
-            if (record.Type is RecordType.Entry or RecordType.Part && record.Index != last)
+            if (record.HasEntry && record.Index != last)
             {
                 index.AddIfFar(new IndexPoint(new LogIndex(record.Index), 0, reader.RecordOffset, previousCrc, record.UnitStart));
                 last = record.Index;
@@ -91,8 +65,8 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
     private SegmentHeader HeaderOf(IFile file) =>
         SegmentRules.HeaderOf(file, Name, files.Description) ?? throw Damaged("its header is damaged");
 
-    private StorageDamagedException MissingPart(in EntryPart part) => Damaged(
-        $"a part of entry {part.Entry}, from offset {part.Offset} to {part.End}, was written and can no longer be read");
+    private StorageDamagedException MissingPart(LogIndex entry) =>
+        Damaged($"a part of entry {entry} was written and can no longer be read");
 
     private StorageDamagedException Damaged(string what) => new($"{Name} in {files.Description}: {what}");
 

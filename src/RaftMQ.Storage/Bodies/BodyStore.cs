@@ -122,11 +122,8 @@ public sealed class BodyStore
         _bodies.Insert(at, new BodyFile(_files, first, last, _sizes));
     }
 
-    internal void Remove(BodyFile file)
-    {
-        _files.Delete(file.Name);
-        _bodies.Remove(file);
-    }
+    /// <summary>Forgets a file that the caller has deleted or reused.</summary>
+    internal void Remove(BodyFile file) => _bodies.Remove(file);
 
     private int PositionOf(LogIndex index)
     {

@@ -46,7 +46,7 @@ public sealed class LiveBodies
 
     /// <summary>Returns how many bytes the parts in a range of entries would need in a body file.</summary>
     public long BytesIn(LogIndex first, LogIndex last) =>
-        In(first, last).Sum(part => (long)WriteAheadLog.RecordOverheadBytes + part.Length);
+        In(first, last).Sum(part => (long)WriteAheadLog.SpaceFor(part.Length));
 
     /// <summary>Returns the parts of a range of entries, ascending.</summary>
     public IEnumerable<EntryPart> In(LogIndex first, LogIndex last)

@@ -6,7 +6,7 @@ namespace RaftMQ.Storage.Bodies;
 
 /// <summary>
 /// Frees the disk space of the log segments before the oldest snapshot (docs/decisions/0007). A message body is live if the
-/// snapshot still needs it. A segment without live bodies is deleted. A segment with many live bodies is renamed to a body file.
+/// snapshot still needs it. A segment without live bodies is reused. A segment with many live bodies is renamed to a body file.
 /// If a segment has few live bodies, only those bodies are copied, not their whole entries. Body files with few live bodies are
 /// merged.
 /// The work is done in small steps between writes. After a crash at any step, recovery finds every live body.
@@ -25,11 +25,14 @@ public sealed class LogCompaction(
     /// <summary>Whether a compaction is in progress.</summary>
     public bool IsRunning => _steps is not null;
 
+    /// <summary>
+    /// Whether a body file is copied as soon as an eighth of it is dead, instead of a half. Meant for an idle disk, because up to
+    /// seven bytes are then written for each freed byte.
+    /// </summary>
+    public bool IsThorough { get; set; }
+
     /// <summary>The number of body bytes that were copied since startup.</summary>
     public long CopiedBytes { get; private set; }
-
-    /// <summary>The total size in bytes of the files that were deleted since startup because they had no live bodies.</summary>
-    public long FreedBytes { get; private set; }
 
     /// <summary>Begins a compaction. An unfinished compaction is cancelled.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
@@ -94,8 +97,6 @@ public sealed class LogCompaction(
                 bodies.Add(segment.First, segment.Last);
             }
 
-            FreedBytes += isNeeded ? 0 : segment.Header.SegmentBytes;
-
             // Sync before the next segment is deleted, so that a crash never leaves a gap in the log.
             files.SyncFolder();
             yield return 0;
@@ -121,7 +122,7 @@ public sealed class LogCompaction(
 
             if (liveBytes == 0)
             {
-                FreedBytes += first.Bytes;
+                log.Recycle(first.Name, first.Bytes);
                 bodies.Remove(first);
                 files.SyncFolder();
                 at--;
@@ -143,7 +144,7 @@ public sealed class LogCompaction(
                 last++;
             }
 
-            bool isWorthwhile = last > at || liveBytes + CopyOverheadBytes < first.Bytes / 2;
+            bool isWorthwhile = last > at || liveBytes + CopyOverheadBytes < first.Bytes - (first.Bytes / (IsThorough ? 8 : 2));
             if (!isWorthwhile)
             {
                 // Yield to the caller even though nothing was written, because searching the list of live bodies also takes time.

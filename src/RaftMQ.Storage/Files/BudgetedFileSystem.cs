@@ -219,6 +219,8 @@ public sealed class BudgetedFileSystem : IFileSystem
 
         public int Read(long offset, Span<byte> buffer) => file.Read(offset, buffer);
 
+        public void Prefetch(long offset, int length) => file.Prefetch(offset, length);
+
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
             folder.RequireSpace(trackedFile, offset + bytes.Length);

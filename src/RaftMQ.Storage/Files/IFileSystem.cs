@@ -81,6 +81,11 @@ public interface IFile : IDisposable
     /// <returns>The number of bytes read; less than the length of the buffer only at the end of the file.</returns>
     int Read(long offset, Span<byte> buffer);
 
+    /// <summary>Announces a read, so that the disk can begin with it (posix_fadvise). Only a hint; it does not wait.</summary>
+    void Prefetch(long offset, int length)
+    {
+    }
+
     /// <summary>Writes all bytes, and extends the file if necessary. Durable only after <see cref="SyncData"/>.</summary>
     void Write(long offset, ReadOnlySpan<byte> bytes);
 

@@ -24,6 +24,7 @@ internal static partial class NativeFiles
     private const int OpenDirectory = 0x10000;
     private const int OpenDirectoryArm64 = 0x4000;
     private const int OpenCloseOnExec = 0x80000;
+    private const int AdviceWillNeed = 3;
     private const int AdviceDoNotNeed = 4;
 
     /// <summary>Whether another process has locked the file (flock(2): EWOULDBLOCK).</summary>
@@ -61,25 +62,15 @@ internal static partial class NativeFiles
     }
 
     /// <summary>Evicts the clean pages of a file from the page cache. This is only a hint, so errors are ignored.</summary>
-    public static void Evict(SafeFileHandle handle)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
+    public static void Evict(SafeFileHandle handle) => Advise(handle, 0, 0, AdviceDoNotNeed);
 
-        bool added = false;
-        try
+    /// <summary>Begins to read a range into the page cache. This is only a hint, so errors are ignored.</summary>
+    public static void Prefetch(SafeFileHandle handle, long offset, int length)
+    {
+        // A length of 0 would mean the rest of the file.
+        if (length > 0)
         {
-            handle.DangerousAddRef(ref added);
-            _ = posix_fadvise((int)handle.DangerousGetHandle(), 0, 0, AdviceDoNotNeed);
-        }
-        finally
-        {
-            if (added)
-            {
-                handle.DangerousRelease();
-            }
+            Advise(handle, offset, length, AdviceWillNeed);
         }
     }
 
@@ -156,6 +147,28 @@ internal static partial class NativeFiles
         int error = Marshal.GetLastPInvokeError();
         string message = $"{call} failed: {Marshal.GetPInvokeErrorMessage(error)}";
         throw error is NoSpace or QuotaExceeded ? new DiskFullException(message) : new IOException(message, error);
+    }
+
+    private static void Advise(SafeFileHandle handle, long offset, long length, int advice)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return;
+        }
+
+        bool added = false;
+        try
+        {
+            handle.DangerousAddRef(ref added);
+            _ = posix_fadvise((int)handle.DangerousGetHandle(), offset, length, advice);
+        }
+        finally
+        {
+            if (added)
+            {
+                handle.DangerousRelease();
+            }
+        }
     }
 
     [LibraryImport("libc", SetLastError = true)]

@@ -172,6 +172,8 @@ public sealed class PhysicalFileSystem : IFileSystem
 
         public void SyncData() => NativeFiles.SyncData(_handle);
 
+        public void Prefetch(long offset, int length) => NativeFiles.Prefetch(_handle, offset, length);
+
         public void Evict() => NativeFiles.Evict(_handle);
 
         public void Dispose() => _handle.Dispose();

@@ -148,7 +148,7 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
         bool goesOn = reader.TryFind(Page.AlignRecord(end), out int offset, out RecordHeader next);
         string? what =
             goesOn ? $"a record is damaged; records can be read again from offset {offset} on"
-            : reader.HasDataAfterEnd ? "invalid data follows"
+            : reader.HasRemainsAfterEnd ? "invalid data follows"
             : checker.EndError ?? ValidateLength(head, end);
         if (what is not null)
         {
@@ -166,7 +166,7 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
 
     /// <summary>
     /// Returns an error if the file length is wrong, otherwise null. A copy must end with its last record. A former segment may
-    /// be longer, because zeros follow its last record.
+    /// be longer, because unused space follows its last record.
     /// </summary>
     private static string? ValidateLength(in BodyFileHead head, int end) =>
         IsCopy(head.Header!.Value) && head.Bytes != end ? $"the file has {head.Bytes} bytes, and its records end here" : null;

@@ -141,7 +141,7 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
             }
             while (SkipDamage(segment.Name, reader, ValidateEnd(reader, header, next)));
 
-            if (next is null && reader.HasDataAfterEnd)
+            if (next is null && reader.HasRemainsAfterEnd)
             {
                 Report(
                     FindingKind.TornTail, segment.Name,
@@ -225,8 +225,8 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
         }
 
         // The header of the next segment normally states where this segment ends, but that header is missing or damaged. Only the
-        // last segment may end with an incomplete write, so any data after the records is damage.
-        return reader.End == Page.Bytes || reader.HasDataAfterEnd ? new Flaw(reader.End, "invalid data follows") : null;
+        // last segment may end with an incomplete write, so the remains of a record are damage.
+        return reader.End == Page.Bytes || reader.HasRemainsAfterEnd ? new Flaw(reader.End, "invalid data follows") : null;
     }
 
     private void Show(in RecordHeader record, ReadOnlySpan<byte> payload)

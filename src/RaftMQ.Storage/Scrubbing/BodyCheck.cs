@@ -6,8 +6,8 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>
-/// Checks a body file. A copy must end with a sync mark. A former segment must end with the last entry of its range. Only zeros
-/// may follow the last record.
+/// Checks a body file. A copy must end with a sync mark. A former segment must contain the last entry of its range; the rest of
+/// that file is unused, and may contain old data.
 /// </summary>
 internal sealed class BodyCheck(BodyStore bodies, BodyFile file, int windowBytes, ReadBuffer buffer)
     : RecordsCheck(file.Name, windowBytes, buffer)
@@ -16,12 +16,13 @@ internal sealed class BodyCheck(BodyStore bodies, BodyFile file, int windowBytes
 
     protected override Flaw? ValidateHeader(in SegmentHeader header) => null;
 
-    protected override Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, out bool zerosFollow)
+    protected override Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header)
     {
-        zerosFollow = true;
         bool isCopy = header.Sequence == 0;
         bool isWhole = isCopy ? LastType == RecordType.SyncedMark : LastIndex == file.Last.Value;
-        return isWhole ? null : new Flaw(reader.End, "a record is damaged or missing");
+        return !isWhole ? new Flaw(reader.End, "a record is damaged or missing")
+            : isCopy && file.Bytes != reader.End ? new Flaw(reader.End, "data follows after its last record")
+            : null;
     }
 }
 

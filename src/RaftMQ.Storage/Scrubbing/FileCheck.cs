@@ -28,7 +28,6 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
 {
     private SegmentHeader? _header;
     private (int End, uint Crc, int UnitStart) _place;
-    private long _zerosStart;
 
     /// <summary>The type of the last record that was read.</summary>
     protected RecordType LastType { get; private set; }
@@ -41,17 +40,11 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
 
     /// <summary>Checks that the file really ends after the last valid record.</summary>
     /// <param name="reader">The reader that found no more records.</param>
-    /// <param name="zerosFollow">Whether the caller must check that the rest of the file contains only zeros.</param>
-    protected abstract Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, out bool zerosFollow);
+    protected abstract Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header);
 
     public override bool Read(IFile file, int bytes, out int read, out Flaw? flaw)
     {
         read = 0;
-        if (_zerosStart > 0)
-        {
-            return ReadZeros(file, bytes, out read, out flaw);
-        }
-
         flaw = ReadHeader(file, out SegmentHeader header);
         if (flaw is not null)
         {
@@ -64,9 +57,8 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
         {
             if (!reader.TryNext(out RecordHeader record, out _))
             {
-                flaw = ValidateEnd(reader, header, out bool zerosFollow);
-                _zerosStart = reader.End;
-                return zerosFollow && flaw is null;
+                flaw = ValidateEnd(reader, header);
+                return false;
             }
 
             LastType = record.Type;
@@ -100,17 +92,6 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
         _header = header;
         return ValidateHeader(header);
     }
-
-    private bool ReadZeros(IFile file, int bytes, out int read, out Flaw? flaw)
-    {
-        int count = Math.Min(bytes, windowBytes);
-        Span<byte> zeros = buffer.AtLeast(count).AsSpan(0, count);
-        read = file.Read(_zerosStart, zeros);
-        int found = zeros[..read].IndexOfAnyExcept((byte)0);
-        flaw = found < 0 ? null : new Flaw(_zerosStart + found, "data follows after its last record");
-        _zerosStart += read;
-        return read > 0 && flaw is null;
-    }
 }
 
 /// <summary>Checks a log segment that is no longer being written.</summary>
@@ -122,9 +103,6 @@ internal sealed class SegmentCheck(WriteAheadLog log, int number, int windowByte
     protected override Flaw? ValidateHeader(in SegmentHeader header) =>
         header == log.Segments[number] ? null : new Flaw(0, "the header is that of another segment");
 
-    protected override Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, out bool zerosFollow)
-    {
-        zerosFollow = false;
-        return SegmentRules.ValidateEnd(reader, header, log.Segments[number + 1].Previous);
-    }
+    protected override Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header) =>
+        SegmentRules.ValidateEnd(reader, header, log.Segments[number + 1].Previous);
 }

@@ -172,7 +172,7 @@ public sealed class SnapshotSink : IDisposable
         int maxBytes = (int)Math.Min(8L * _bodyFileBytes, int.MaxValue);
         _bodies ??= new BodyFileWriter(_files, maxBytes, _drawId(), _writeAheadBytes, InstallFiles.UnfinishedBodies);
         _bodies.Add(part, content);
-        _bodyBytes += WriteAheadLog.RecordOverheadBytes + part.Length;
+        _bodyBytes += WriteAheadLog.SpaceFor(part.Length);
         _lastBody = part;
         Bodies.Add(part.Entry, part.Offset, part.Length);
         Require(Bodies.Last == part, "its message bodies are divided differently");

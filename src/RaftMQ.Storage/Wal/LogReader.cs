@@ -44,42 +44,21 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
         }
     }
 
-    /// <summary>Reads parts of entries. Entries that are close together are read in one pass.</summary>
+    /// <summary>Reads parts of entries. Each segment is opened once.</summary>
     public void ReadParts(PartSearch search)
     {
         while (search.Next is { } next)
         {
-            IndexPoint from = PointBefore(next.Entry);
-            ReadFrom(from, search);
-            if (search.Next == next)
+            int number = PointBefore(next.Entry).Segment;
+            using IFile file = files.Open(SegmentName.Of((ulong)number));
+            EntryPart? missing = search.ReadFrom(
+                file,
+                journal.Segments[number],
+                entry => PointBefore(entry) is var point && point.Segment == number ? point : null,
+                record => IsEntry(record, new LogIndex(record.Index)));
+            if (missing is { } part)
             {
-                throw MissingEntry(next.Entry, from);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Reads records sequentially. Stops when all parts are found, or when the sparse index offers a starting point closer to the
-    /// next wanted part.
-    /// </summary>
-    private void ReadFrom(in IndexPoint from, PartSearch search)
-    {
-        for (int number = from.Segment; number <= journal.Segments.Last; number++)
-        {
-            using IFile file = Open(number, from, out SegmentReader reader);
-            while (reader.TryNext(out RecordHeader record, out ReadOnlySpan<byte> payload))
-            {
-                if (!IsEntry(record, search.Next!.Value.Entry))
-                {
-                    search.Skip(record);
-                    continue;
-                }
-
-                bool isComplete = search.Take(record, payload);
-                if (!isComplete || search.Next is not { } next || PointBefore(next.Entry).IsAfter(number, reader.End))
-                {
-                    return;
-                }
+                throw MissingEntry(part.Entry, PointBefore(part.Entry));
             }
         }
     }

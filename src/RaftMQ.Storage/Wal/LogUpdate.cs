@@ -8,6 +8,9 @@ namespace RaftMQ.Storage.Wal;
 /// </summary>
 public sealed class LogUpdate
 {
+    /// <summary>Whether the writer has used a spare segment, which the log should replace soon.</summary>
+    public bool HasNewSegment => Changes.Exists(static change => change is SegmentBegun);
+
     /// <summary>The changes, in order.</summary>
     internal List<LogChange> Changes { get; } = [];
 

@@ -68,7 +68,7 @@ public sealed class LogWriter : IDisposable
         int controlRecords = (write.HardState is null ? 0 : 1) + (write.TruncateFrom is null ? 0 : 1);
         for (int i = -controlRecords; i < write.Entries.Count; i++)
         {
-            int size = Page.AlignRecord(RecordHeader.Size + (i < 0 ? 0 : write.Entries[i].Payload.Length));
+            int size = Page.AlignRecord(RecordHeader.RecordBytesOf(i < 0 ? 0 : write.Entries[i].Payload.Length));
             if (left < size)
             {
                 spares++;
@@ -301,6 +301,7 @@ public sealed class LogWriter : IDisposable
         header.Write(bytes);
         spare.File.Write(0, bytes);
         var segment = new SegmentWriter(spare.File, header, number, Page.Bytes, header.Seed, _options.WriteAheadBytes);
+        _segment?.PassBufferTo(segment);
         segment.Add(RecordHeader.Of(_hardState), default);
         EndUnit(segment);
         _files.Rename(spare.Name, temporaryName ?? SegmentName.Of(header.Sequence));

@@ -27,7 +27,8 @@ internal enum RecordType : byte
 
 /// <summary>
 /// The 56 bytes before the payload of each record (FORMAT.md). The header checksum lets a reader trust the length before reading
-/// the payload. The record checksum covers the whole record, including the checksum of the previous record.
+/// the payload. The <see cref="BlockChecksums"/> follow the payload. The record checksum covers these checksums and the header,
+/// which includes the checksum of the previous record.
 /// </summary>
 internal readonly record struct RecordHeader
 {
@@ -39,6 +40,9 @@ internal readonly record struct RecordHeader
 
     /// <summary>The checksum of the whole record. The next record repeats this value in <see cref="PreviousCrc"/>.</summary>
     public uint Crc { get; init; }
+
+    /// <summary>The checksum of the header. It is also the seed of the payload's first block.</summary>
+    public uint HeaderCrc { get; init; }
 
     /// <summary>The checksum of the previous record. The first record of a segment has the segment's seed instead.</summary>
     public uint PreviousCrc { get; init; }
@@ -70,8 +74,14 @@ internal readonly record struct RecordHeader
     /// <summary>For an entry: its time. For a hard state: the incarnation of the server that this server voted for.</summary>
     public ulong Extra { get; init; }
 
-    /// <summary>The size of the record with its payload, without padding.</summary>
-    public int RecordBytes => Size + Length;
+    /// <summary>The size of the record with its payload and block checksums, without padding.</summary>
+    public int RecordBytes => RecordBytesOf(Length);
+
+    /// <summary>Whether the record contains an entry or a part of an entry.</summary>
+    public bool HasEntry => Type is RecordType.Entry or RecordType.Part;
+
+    /// <inheritdoc cref="RecordBytes"/>
+    public static int RecordBytesOf(int payloadBytes) => Size + payloadBytes + BlockChecksums.BytesFor(payloadBytes);
 
     public HardState AsHardState() =>
         new(new Term(Term), Kind == 0 ? null : new ServerId(new NodeId((uint)Index), Extra));
@@ -126,8 +136,10 @@ internal readonly record struct RecordHeader
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], Term);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[48..], Extra);
         payload.CopyTo(bytes[Size..]);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes[HeaderCrcOffset..], Crc32C.Compute(seed, bytes[CheckedFrom..Size]));
-        uint crc = Crc32C.Compute(seed, bytes[HeaderCrcOffset..(Size + payload.Length)]);
+        uint headerCrc = Crc32C.Compute(seed, bytes[CheckedFrom..Size]);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[HeaderCrcOffset..], headerCrc);
+        BlockChecksums.Write(headerCrc, payload, bytes[(Size + Length)..]);
+        uint crc = CrcOf(bytes, seed);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, crc);
         return crc;
     }
@@ -152,6 +164,7 @@ internal readonly record struct RecordHeader
         header = new RecordHeader
         {
             Crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes),
+            HeaderCrc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderCrcOffset..]),
             PreviousCrc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]),
             Length = BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
             UnitStart = BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]),
@@ -161,14 +174,17 @@ internal readonly record struct RecordHeader
             Term = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
             Extra = BinaryPrimitives.ReadUInt64LittleEndian(bytes[48..]),
         };
-        return header.Length >= 0
-            && header.Length <= bytesLeft - Size
+        return header.Length is >= 0 and <= LogEntry.MaxPayloadBytes
+            && header.RecordBytes <= bytesLeft
             && header.UnitStart >= Page.Bytes
             && header.UnitStart <= offset
             && header.UnitStart % Page.Bytes == 0;
     }
 
-    /// <summary>Whether the checksum of the whole record is correct.</summary>
+    /// <summary>Whether all checksums of the whole record are correct.</summary>
     public bool IsValid(ReadOnlySpan<byte> record, uint seed) =>
-        Crc == Crc32C.Compute(seed, record[HeaderCrcOffset..RecordBytes]);
+        Crc == CrcOf(record, seed) && BlockChecksums.Match(HeaderCrc, record.Slice(Size, Length), record[(Size + Length)..]);
+
+    private uint CrcOf(ReadOnlySpan<byte> record, uint seed) =>
+        Crc32C.Compute(Crc32C.Compute(seed, record[HeaderCrcOffset..Size]), record[(Size + Length)..RecordBytes]);
 }

@@ -25,13 +25,19 @@ internal sealed class SegmentReader
     /// <summary>The checksum of the last record that was read. The next record must contain this checksum.</summary>
     public uint LastCrc { get; private set; }
 
-    /// <summary>Whether any byte after the last record is not zero.</summary>
-    public bool HasDataAfterEnd => _window.SkipZeros(Page.AlignRecord(End)) < _window.Length;
+    /// <summary>
+    /// Whether the remains of a record follow the last valid record: data on the same page, or a valid header anywhere. Other
+    /// data proves nothing, because a reused file contains old data.
+    /// </summary>
+    public bool HasRemainsAfterEnd => IsLastPageUsed || TryFind(Page.AlignRecord(End), isWhole: false, out _, out _);
 
     /// <summary>The offset of the last record that was read.</summary>
     public int RecordOffset { get; private set; }
 
     private int LastUnitStart { get; set; } = Page.Bytes;
+
+    /// <summary>Whether data follows the last record on its page. A complete write unit is padded with zeros.</summary>
+    private bool IsLastPageUsed => _window.SkipZeros(Page.AlignRecord(End)) < Page.AlignUp(End);
 
     /// <summary>Moves the reader to the position after a record that is known to be valid.</summary>
     public void Seek(int end, uint crc, int unitStart) => (End, LastCrc, LastUnitStart) = (end, crc, unitStart);
@@ -42,11 +48,14 @@ internal sealed class SegmentReader
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public bool TryNext(out RecordHeader header, out ReadOnlySpan<byte> payload)
     {
-        int inUnit = Page.AlignRecord(End);
-        int nextUnit = Page.AlignUp(End);
-        return TryReadNext(inUnit, LastUnitStart, out header, out payload)
-            || TryReadNext(nextUnit, nextUnit, out header, out payload);
+        bool isFound = TryAdvance(isWhole: true, out header);
+        payload = isFound ? _window.Peek(RecordOffset + RecordHeader.Size, header.Length) : default;
+        return isFound;
     }
+
+    /// <summary>Reads only the header of the next record. The payload is neither read nor verified.</summary>
+    /// <returns>False if there is no valid header.</returns>
+    public bool TryNextHeader(out RecordHeader header) => TryAdvance(isWhole: false, out header);
 
     /// <summary>
     /// Whether durable data is missing, as opposed to a write that a crash left incomplete. Call this after <see cref="TryNext"/>
@@ -62,7 +71,7 @@ internal sealed class SegmentReader
 
         // Each unit of a write starts on a new page. So if data follows the last valid record on the same page, the crash
         // interrupted the unit of that record, not the next unit.
-        bool doesLastUnitContinue = _window.SkipZeros(offset) < nextUnit;
+        bool doesLastUnitContinue = IsLastPageUsed;
         while (TryFind(offset, out offset, out RecordHeader header))
         {
             bool isOfIncompleteUnit = header.UnitStart == LastUnitStart
@@ -86,12 +95,16 @@ internal sealed class SegmentReader
     /// </summary>
     /// <param name="from">The aligned offset at which the search begins.</param>
     /// <param name="offset">The offset of the record.</param>
-    public bool TryFind(int from, out int offset, out RecordHeader header)
+    public bool TryFind(int from, out int offset, out RecordHeader header) =>
+        TryFind(from, isWhole: true, out offset, out header);
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private bool TryFind(int from, bool isWhole, out int offset, out RecordHeader header)
     {
         offset = from;
         while ((offset = _window.SkipZeros(offset)) <= _window.Length - RecordHeader.Size)
         {
-            if (TryReadAt(offset, out header, out _))
+            if (TryReadAt(offset, isWhole, out header))
             {
                 return true;
             }
@@ -104,9 +117,14 @@ internal sealed class SegmentReader
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool TryReadNext(int offset, int unitStart, out RecordHeader header, out ReadOnlySpan<byte> payload)
+    private bool TryAdvance(bool isWhole, out RecordHeader header) =>
+        TryReadNext(Page.AlignRecord(End), LastUnitStart, isWhole, out header)
+        || TryReadNext(Page.AlignUp(End), Page.AlignUp(End), isWhole, out header);
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private bool TryReadNext(int offset, int unitStart, bool isWhole, out RecordHeader header)
     {
-        if (!TryReadAt(offset, out header, out payload) || header.PreviousCrc != LastCrc || header.UnitStart != unitStart)
+        if (!TryReadAt(offset, isWhole, out header) || header.PreviousCrc != LastCrc || header.UnitStart != unitStart)
         {
             return false;
         }
@@ -119,10 +137,9 @@ internal sealed class SegmentReader
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private bool TryReadAt(int offset, out RecordHeader header, out ReadOnlySpan<byte> payload)
+    private bool TryReadAt(int offset, bool isWhole, out RecordHeader header)
     {
         header = default;
-        payload = default;
         int left = _window.Length - offset;
         if (left < RecordHeader.Size
             || !RecordHeader.TryRead(_window.Peek(offset, RecordHeader.Size), _seed, offset, left, out header))
@@ -130,8 +147,6 @@ internal sealed class SegmentReader
             return false;
         }
 
-        ReadOnlySpan<byte> record = _window.Peek(offset, header.RecordBytes);
-        payload = record[RecordHeader.Size..];
-        return header.IsValid(record, _seed);
+        return !isWhole || header.IsValid(_window.Peek(offset, header.RecordBytes), _seed);
     }
 }

@@ -20,7 +20,6 @@ internal sealed class SegmentWriter : IDisposable
     private uint _lastCrc;
     private int _lastEnd;
 
-    /// <param name="file">The file of the segment, with zeros after <paramref name="end"/>.</param>
     /// <param name="number">The sequence number of the segment.</param>
     /// <param name="end">The end of the segment's records.</param>
     /// <param name="lastCrc">The checksum of the last record, or the segment's seed if there is no record.</param>
@@ -57,7 +56,7 @@ internal sealed class SegmentWriter : IDisposable
 
     private int NextOffset => _written + Page.AlignRecord(_buffered);
 
-    public bool HasSpaceFor(int payloadBytes) => BytesLeft >= RecordHeader.Size + payloadBytes;
+    public bool HasSpaceFor(int payloadBytes) => BytesLeft >= RecordHeader.RecordBytesOf(payloadBytes);
 
     /// <summary>Adds a record to the current write unit.</summary>
     /// <returns>The position of the record, with everything that a reader needs to start there.</returns>
@@ -65,7 +64,7 @@ internal sealed class SegmentWriter : IDisposable
     {
         Invariant.Require(HasSpaceFor(payload.Length), "a record fits its segment");
         int at = Page.AlignRecord(_buffered);
-        EnsureBuffer(at + RecordHeader.Size + payload.Length);
+        EnsureBuffer(at + header.RecordBytes);
         _buffer.AsSpan(_buffered, at - _buffered).Clear();
         header = header with { PreviousCrc = _lastCrc, UnitStart = UnitStart };
         var point = new IndexPoint(new LogIndex(header.Index), Number, _written + at, _lastCrc, UnitStart);
@@ -81,17 +80,25 @@ internal sealed class SegmentWriter : IDisposable
     }
 
     /// <summary>
-    /// Pads the buffer with zeros to the end of the page; <see cref="Sync"/> must follow. The padding avoids a disk read: to
-    /// write only a part of an uncached page, the operating system must read the page first.
+    /// Pads the buffer with zeros to the end of the page; <see cref="Sync"/> must follow. Recovery needs these zeros to see that
+    /// the unit is complete, because a reused file contains old data. The padding also avoids a disk read: to write only a part
+    /// of an uncached page, the operating system must read the page first.
     /// </summary>
     public void FillLastPage()
     {
-        if (_buffered > 0)
+        int filled = Page.AlignUp(_lastEnd) - _written;
+        EnsureBuffer(filled);
+        _buffer.AsSpan(_buffered..filled).Clear();
+        _buffered = filled;
+    }
+
+    /// <summary>Lets the writer of the next segment reuse the empty buffer, unless a very large record has enlarged it.</summary>
+    public void PassBufferTo(SegmentWriter next)
+    {
+        Invariant.Require(_buffered == 0 && next._buffered == 0, "only empty buffers are exchanged");
+        if (_buffer.Length <= 4L * _writeAheadBytes)
         {
-            int filled = Page.AlignUp(_lastEnd) - _written;
-            EnsureBuffer(filled);
-            _buffer.AsSpan(_buffered..filled).Clear();
-            _buffered = filled;
+            (_buffer, next._buffer) = (next._buffer, _buffer);
         }
     }
 

@@ -4,13 +4,20 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>
-/// Preallocates segments and fills them with zeros, in small steps. So a sync of the log writes only data and no file-system
-/// metadata. Also, a full disk is detected here and not during a log write. When the disk is full, the space of the reserve file
-/// is used.
+/// Provides files for new segments. It reuses the files that compaction has freed. If there are none, it allocates new files and
+/// fills them with zeros, in small steps. So a sync of the log writes only data and no file-system metadata. Also, a full disk is
+/// detected here and not during a log write. When the disk is full, the space of the reserve file is used.
 /// </summary>
 internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDisposable
 {
+    /// <summary>How many freed files are kept for reuse while snapshots are small: the log between two snapshots.</summary>
+    private const int UsualMaxFreed = 16;
+
+    /// <summary>Freed files are kept only while the disk has this many times their size free.</summary>
+    private const int FreeSpaceFactor = 4;
+
     private readonly ReserveFile _reserve = new(files, options.ReserveBytes);
+    private readonly Stack<string> _freed = new();
     private readonly Queue<SpareSegment> _ready = new();
     private SpareSegment? _preparing;
     private int _given;
@@ -22,6 +29,9 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
 
     /// <summary>Whether the reserve file exists, which means that its space has not been used.</summary>
     public bool HasReserve => _reserve.Exists;
+
+    /// <summary>The total size in bytes of the freed files that were deleted at once, instead of being kept for reuse.</summary>
+    public long DeletedBytes { get; private set; }
 
     /// <summary>Whether there was no space for another segment at the last attempt.</summary>
     public bool DiskIsFull { get; private set; }
@@ -63,8 +73,12 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
 
         try
         {
-            RequireSpace(_preparing is null ? 1 : 0);
-            Prepare(Math.Min(options.SpareStepBytes, options.SegmentBytes));
+            if (!TryReuse())
+            {
+                RequireSpace(_preparing is null ? 1 : 0);
+                Prepare(Math.Min(options.SpareStepBytes, options.SegmentBytes));
+            }
+
             DiskIsFull = false;
             return true;
         }
@@ -85,8 +99,11 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         {
             try
             {
-                RequireSpace(count - Allocated);
-                Prepare(options.SegmentBytes);
+                if (!TryReuse())
+                {
+                    RequireSpace(count - Allocated);
+                    Prepare(options.SegmentBytes);
+                }
             }
             catch (DiskFullException)
             {
@@ -96,6 +113,40 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
                     throw;
                 }
             }
+        }
+    }
+
+    /// <summary>
+    /// Keeps a file that is no longer needed for reuse, or deletes it. The caller must sync the folder before the next call of
+    /// any other method. Otherwise a crash could restore the old name of a file that contains a new segment.
+    /// </summary>
+    public void Recycle(string name, long bytes)
+    {
+        try
+        {
+            if (bytes == options.SegmentBytes && MayKeep(_freed.Count + 1))
+            {
+                string spare = NextName();
+                files.Rename(name, spare);
+                _freed.Push(spare);
+                return;
+            }
+        }
+        catch (DiskFullException)
+        {
+            // Even a new name may need space. Deleting the file needs none.
+        }
+
+        files.Delete(name);
+        DeletedBytes += bytes;
+    }
+
+    /// <summary>Deletes one freed file if there are too many, or if the log is idle.</summary>
+    public void Trim(bool isIdle)
+    {
+        if (_freed.Count > 0 && (isIdle || !MayKeep(_freed.Count)))
+        {
+            files.Delete(_freed.Pop());
         }
     }
 
@@ -128,6 +179,23 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         }
     }
 
+    /// <summary>The log between two snapshots grows with the snapshot (docs/decisions/0008), and so does the limit.</summary>
+    private bool MayKeep(int count) => HasReserve && count <= UsualMaxFreed + (2 * SnapshotBytes / options.SegmentBytes)
+        && files.FreeBytes - SnapshotBytes >= (long)FreeSpaceFactor * count * options.SegmentBytes;
+
+    private bool TryReuse()
+    {
+        if (_preparing is not null || !_freed.TryPop(out string? name))
+        {
+            return false;
+        }
+
+        _ready.Enqueue(new SpareSegment(name, files.Open(name)));
+        return true;
+    }
+
+    private string NextName() => $"{++_lastNumber:D4}.spare";
+
     private void RequireSpace(int segments)
     {
         if (segments > 0 && files.FreeBytesWithReserve - SnapshotBytes < segments * (long)options.SegmentBytes)
@@ -140,7 +208,7 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     {
         if (_preparing is not { } spare)
         {
-            string name = $"{++_lastNumber:D4}.spare";
+            string name = NextName();
             spare = new SpareSegment(name, files.Create(name));
             _preparing = spare;
             _prepared = 0;

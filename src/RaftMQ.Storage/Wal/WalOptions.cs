@@ -43,12 +43,6 @@ public sealed record WalOptions
     public int ReadWindowBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// The buffer size for reads of single entries. The size is about the distance between two index points, because a read
-    /// starts at an index point.
-    /// </summary>
-    internal int EntryWindowBytes => Math.Min(ReadWindowBytes, Math.Max(IndexIntervalBytes, 4 * Page.Bytes));
-
-    /// <summary>
     /// The number of bytes that are copied at a time, when recovery copies the last segment or compaction copies message bodies.
     /// Default 256 KiB.
     /// </summary>

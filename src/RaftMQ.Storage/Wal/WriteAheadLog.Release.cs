@@ -9,6 +9,9 @@ namespace RaftMQ.Storage.Wal;
 /// </summary>
 public sealed partial class WriteAheadLog
 {
+    /// <inheritdoc cref="SpareSegments.DeletedBytes"/>
+    public long DeletedBytes => _spares.DeletedBytes;
+
     /// <summary>Checks that the log matches the snapshot, and returns the part of the recovered log after the snapshot.</summary>
     /// <param name="oldest">The oldest snapshot. If null, the log must be complete.</param>
     /// <param name="recovered">The result of <see cref="Open"/>.</param>
@@ -62,24 +65,40 @@ public sealed partial class WriteAheadLog
             SegmentName.Of((ulong)number), _journal.Segments[number], first, last, _journal.Segments.HasTruncatedEntries(number));
     }
 
-    /// <summary>
-    /// Removes the oldest segment from the log: its file is deleted or renamed. This is durable only after the folder is synced.
-    /// </summary>
-    /// <param name="newName">The new name, or null to delete the file.</param>
+    /// <summary>Deletes one file that waits for reuse, if there are too many or if the log is idle.</summary>
+    /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
+    public void TrimSpares(bool isIdle)
+    {
+        RequireUsable();
+        try
+        {
+            _spares.Trim(isIdle);
+        }
+        catch (IOException e)
+        {
+            throw Failed(e);
+        }
+    }
+
+    /// <summary>Removes the oldest segment from the log. This is durable only after the folder is synced.</summary>
+    /// <param name="newName">The new name of the file, or null to <see cref="Recycle"/> the file.</param>
     internal void ReleaseOldestSegment(string? newName)
     {
         RequireUsable();
         Invariant.Require(_journal.Segments.First < _journal.Segments.Last, "the current segment is never released");
-        string name = SegmentName.Of((ulong)_journal.Segments.First);
+        SegmentHeader oldest = _journal.Segments[_journal.Segments.First];
         if (newName is null)
         {
-            _files.Delete(name);
+            Recycle(SegmentName.Of(oldest.Sequence), oldest.SegmentBytes);
         }
         else
         {
-            _files.Rename(name, newName);
+            _files.Rename(SegmentName.Of(oldest.Sequence), newName);
         }
 
         _journal.ReleaseOldestSegment();
     }
+
+    /// <inheritdoc cref="SpareSegments.Recycle"/>
+    internal void Recycle(string name, long bytes) => _spares.Recycle(name, bytes);
 }

@@ -14,9 +14,6 @@ namespace RaftMQ.Storage.Wal;
 /// </remarks>
 public sealed partial class WriteAheadLog : IDisposable
 {
-    /// <summary>The maximum overhead of a record in bytes: the header and the padding for alignment.</summary>
-    public const int RecordOverheadBytes = RecordHeader.Size + Page.RecordAlignment;
-
     /// <summary>
     /// The part of a segment that is not available for entries: the header page, and the page with the first hard state.
     /// </summary>
@@ -97,6 +94,9 @@ public sealed partial class WriteAheadLog : IDisposable
 
     internal LogSegments Segments => _journal.Segments;
 
+    /// <summary>Returns the maximum size of the record for a payload: with header, checksums and alignment, in bytes.</summary>
+    public static int SpaceFor(int payloadBytes) => RecordHeader.RecordBytesOf(payloadBytes) + Page.RecordAlignment;
+
     /// <summary>Returns the total size of the segments that have no entries after this index.</summary>
     public long BytesUpTo(LogIndex index) => (long)_journal.SegmentsUpTo(index) * _options.SegmentBytes;
 
@@ -114,7 +114,7 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         Invariant.Require(options.SegmentBytes % 4096 == 0, "a segment is a multiple of 4,096 bytes");
         Invariant.Require(
-            options.MaxPayloadBytes <= options.SegmentBytes - SegmentOverheadBytes - RecordOverheadBytes,
+            SpaceFor(options.MaxPayloadBytes) <= options.SegmentBytes - SegmentOverheadBytes,
             "the largest record fits into a segment");
         Invariant.Require(
             Math.Min(options.CopyBytes, Math.Min(options.SpareStepBytes, options.ReadWindowBytes)) > 0,
@@ -221,7 +221,7 @@ public sealed partial class WriteAheadLog : IDisposable
         try
         {
             var search = new PartSearch(wanted, into, maxBytes);
-            new LogReader(_files, _journal, _options.EntryWindowBytes).ReadParts(search);
+            new LogReader(_files, _journal, _options.ReadWindowBytes).ReadParts(search);
         }
         catch (IOException e)
         {

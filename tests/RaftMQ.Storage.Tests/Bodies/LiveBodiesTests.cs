@@ -45,7 +45,7 @@ public sealed class LiveBodiesTests
             var last = new LogIndex(i == 0 ? ulong.MaxValue : first.Value + (ulong)random.Below(entries));
             EntryPart[] within = [.. expected.Where(part => part.Entry >= first && part.Entry <= last)];
             live.In(first, last).SequenceEqual(within).ShouldBeTrue($"{first} to {last}");
-            live.BytesIn(first, last).ShouldBe(within.Sum(part => (long)part.Length + WriteAheadLog.RecordOverheadBytes));
+            live.BytesIn(first, last).ShouldBe(within.Sum(part => (long)WriteAheadLog.SpaceFor(part.Length)));
         }
     }
 

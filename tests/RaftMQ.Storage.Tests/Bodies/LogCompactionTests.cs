@@ -128,23 +128,24 @@ public sealed class LogCompactionTests
         }
 
         Should.Throw<StorageDamagedException>(() => folder.Read(new EntryPart(new LogIndex(10), 2_000, 500)))
-            .Message.ShouldContain("a part of entry 10, from offset 2000 to 2500, was written and can no longer be read");
+            .Message.ShouldContain("a part of entry 10 was written and can no longer be read");
         Should.Throw<StorageDamagedException>(() => folder.Read(new EntryPart(new LogIndex(11), 0, 500)));
         Should.Throw<StorageDamagedException>(() => folder.Read(new EntryPart(folder.Log.LastIndex, 2_900, 101)));
     }
 
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(2, false)]
-    [InlineData(3, true)]
-    [InlineData(4, true)]
-    public void No_needed_body_is_lost_if_the_power_fails_at_any_operation(int seed, bool smallSteps)
+    [InlineData(1, false, false)]
+    [InlineData(2, false, true)]
+    [InlineData(3, true, false)]
+    [InlineData(4, true, true)]
+    public void No_needed_body_is_lost_if_the_power_fails_at_any_operation(int seed, bool smallSteps, bool reusesFiles)
     {
-        int operations = RunRandomOperations(new CompactedLog(new SimulatedDisk((ulong)seed), smallSteps), (ulong)seed);
+        int operations = RunRandomOperations(
+            new CompactedLog(new SimulatedDisk((ulong)seed), smallSteps) { ReusesFiles = reusesFiles }, (ulong)seed);
         for (int crashAt = 10; crashAt < operations; crashAt += 3)
         {
             var disk = new SimulatedDisk((ulong)((seed * 100_000) + crashAt));
-            var folder = new CompactedLog(disk, smallSteps);
+            var folder = new CompactedLog(disk, smallSteps) { ReusesFiles = reusesFiles };
             disk.CrashAfter(crashAt);
             Should.Throw<SimulatedCrashException>(() => RunRandomOperations(folder, (ulong)seed));
             disk.Crash();
@@ -155,6 +156,28 @@ public sealed class LogCompactionTests
             folder.Snapshot();
             folder.RequireComplete();
         }
+    }
+
+    [Fact]
+    public void A_thorough_compaction_frees_the_dead_third_of_a_body_file_and_then_copies_nothing_more()
+    {
+        var sizes = new WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 256 * 1024, SpareSegments = 1 };
+        var folder = new CompactedLog(new SimulatedDisk(13), sizes);
+        folder.Publish(count: 100, bytes: 10_000, messages: 3);
+        folder.Consume(message => message.Offset == 0);
+        folder.Snapshot();
+        folder.Snapshot();
+        (long before, long copiedBefore) = (folder.BodyFileBytes, folder.CopiedBytes);
+
+        folder.IsThorough = true;
+        folder.Snapshot();
+        long copied = folder.CopiedBytes;
+        folder.Snapshot();
+
+        copiedBefore.ShouldBe(0);
+        folder.BodyFileBytes.ShouldBeLessThan(before * 7 / 10);
+        folder.CopiedBytes.ShouldBe(copied);
+        folder.RequireComplete();
     }
 
     [Fact]

@@ -93,7 +93,7 @@ public sealed class BodyFileTests
 
         found.Findings.ShouldBe([
             new Finding(
-                FindingKind.Damage, Copy, Page.Bytes + 76, "a record is damaged; records can be read again from offset 12288 on"),
+                FindingKind.Damage, Copy, Page.Bytes + 80, "a record is damaged; records can be read again from offset 12288 on"),
             new Finding(
                 FindingKind.Damage, Segment, Page.Bytes + 56,
                 "a record is damaged; records can be read again from offset 12288 on")]);
@@ -130,12 +130,14 @@ public sealed class BodyFileTests
     }
 
     [Fact]
-    public void A_former_segment_has_all_entries_of_its_range_and_zeros_after_them()
+    public void A_former_segment_has_all_entries_of_its_range_and_zeros_up_to_the_end_of_the_page()
     {
         Folder folder = WithBoth();
         folder.Disk.FlipBit(Segment, 6 * Page.Bytes, 0);
+        folder.Inspect().Findings.ShouldBeEmpty("a reused file has old data there");
+        folder.Disk.FlipBit(Segment, (5 * Page.Bytes) - 1, 0);
         folder.Inspect().Findings.ShouldHaveSingleItem()
-            .ShouldBe(new Finding(FindingKind.Damage, Segment, (4 * Page.Bytes) + 76, "invalid data follows"));
+            .ShouldBe(new Finding(FindingKind.Damage, Segment, (4 * Page.Bytes) + 80, "invalid data follows"));
 
         folder = WithBoth();
         folder.Disk.SetLength(Segment, 14_000);

@@ -196,27 +196,27 @@ public sealed class FullDiskTests
     [Fact]
     public void The_log_accepts_as_many_bytes_as_it_reports()
     {
-        const int LargestBytes = SegmentBytes - (3 * Page.Bytes) - WriteAheadLog.RecordOverheadBytes;
+        int largestBytes = LargestPayloadIn(SegmentBytes - (3 * Page.Bytes));
         var random = new Random(20);
         for (int round = 0; round < 300; round++)
         {
             var log = new TestLog(
                 new SimulatedDisk(1),
-                new WalOptions { SegmentBytes = SegmentBytes, MaxPayloadBytes = LargestBytes, SpareSegments = 2 });
+                new WalOptions { SegmentBytes = SegmentBytes, MaxPayloadBytes = largestBytes, SpareSegments = 2 });
             log.WriteAndSync(
                 TermOne, null,
                 [.. Enumerable.Range(1, random.Next(1, 8)).Select(i => TestLog.Entry((ulong)i, 1, random.Next(3_000)))]);
             Idle(log, random.Next(20));
             log.Disk.CapacityBytes = log.Disk.UsedBytes + (random.Next(8) * SegmentBytes);
             long freeBytes = log.Log.FreeBytes;
-            int largest = random.Next(2) == 0 ? 200 : LargestBytes;
+            int largest = random.Next(2) == 0 ? 200 : largestBytes;
 
             var write = new List<LogEntry>();
             int size = random.Next(largest + 1);
-            while (size + WriteAheadLog.RecordOverheadBytes <= freeBytes)
+            while (WriteAheadLog.SpaceFor(size) <= freeBytes)
             {
                 write.Add(TestLog.Entry(log.Log.LastIndex.Value + (ulong)write.Count + 1, 1, size));
-                freeBytes -= size + WriteAheadLog.RecordOverheadBytes;
+                freeBytes -= WriteAheadLog.SpaceFor(size);
                 size = random.Next(largest + 1);
             }
 
@@ -239,15 +239,15 @@ public sealed class FullDiskTests
     [Fact]
     public void A_free_segment_has_space_for_the_largest_record()
     {
-        const int LargestBytes = SegmentBytes - (2 * Page.Bytes) - WriteAheadLog.RecordOverheadBytes;
+        int largestBytes = LargestPayloadIn(SegmentBytes - (2 * Page.Bytes));
         var log = new TestLog(
             new SimulatedDisk(1),
-            new WalOptions { SegmentBytes = SegmentBytes, MaxPayloadBytes = LargestBytes, SpareSegments = 2 });
+            new WalOptions { SegmentBytes = SegmentBytes, MaxPayloadBytes = largestBytes, SpareSegments = 2 });
         log.WriteAndSync(TermOne);
         Idle(log, 50);
         log.Disk.CapacityBytes = log.Disk.UsedBytes + SegmentBytes;
 
-        log.Log.FreeBytes.ShouldBeGreaterThanOrEqualTo(LargestBytes + WriteAheadLog.RecordOverheadBytes);
+        log.Log.FreeBytes.ShouldBeGreaterThanOrEqualTo(WriteAheadLog.SpaceFor(largestBytes));
     }
 
     [Fact]
@@ -271,6 +271,9 @@ public sealed class FullDiskTests
         log.Reopen();
         log.Recovered.HardState.CurrentTerm.ShouldBe(new Term(term));
     }
+
+    private static int LargestPayloadIn(int bytes) =>
+        Enumerable.Range(0, bytes).Last(payloadBytes => WriteAheadLog.SpaceFor(payloadBytes) <= bytes);
 
     private static void Idle(TestLog log, int calls) => WorkInBackground(log, calls, idle: true);
 

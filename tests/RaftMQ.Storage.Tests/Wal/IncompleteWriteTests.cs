@@ -141,7 +141,7 @@ public sealed class IncompleteWriteTests
         log.WriteAndSync(TermOne, null, TestLog.Entry(1, 1));
         log.WriteAndSync(null, null, TestLog.Entry(2, 1, 20), TestLog.Entry(3, 1, 20));
         log.WriteAndSync(null, null, TestLog.Entry(4, 1, 3_000), TestLog.Entry(5, 1, 3_000));
-        int third = (3 * Page) + Storage.Wal.Page.AlignRecord(RecordHeader.Size + 20);
+        int third = (3 * Page) + Storage.Wal.Page.AlignRecord(RecordHeader.RecordBytesOf(20));
         log.Disk.FlipBit(Segment, third + RecordHeader.Size + 1, 0);
         log.Disk.FlipBit(Segment, (4 * Page) + RecordHeader.Size + 1, 0);
 

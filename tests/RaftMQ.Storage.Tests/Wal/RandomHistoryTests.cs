@@ -98,7 +98,8 @@ public sealed class RandomHistoryTests
     [InlineData(2_500)]
     public void Payloads_of_all_sizes_can_be_read_at_the_end_of_a_segment(int bytesBeforeEnd)
     {
-        int left = TestLog.SegmentBytes - (4 * Page.Bytes) - RecordHeader.Size - bytesBeforeEnd;
+        int space = TestLog.SegmentBytes - (4 * Page.Bytes) - bytesBeforeEnd;
+        int left = Enumerable.Range(0, space).Last(payloadBytes => RecordHeader.RecordBytesOf(payloadBytes) <= space);
         for (int size = left - 160; size <= left + 160; size++)
         {
             var log = new TestLog(

@@ -32,6 +32,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             SnapshotStepBytes = cluster.Plan.Settings.SnapshotStepBytes,
             ScrubStepBytes = cluster.Plan.Settings.ScrubStepBytes,
             ScrubRestTicks = cluster.Plan.Settings.ScrubRestTicks,
+            IdleTicks = cluster.Plan.Settings.IdleTicks,
         };
         _logThread = new SimulatedDiskThread(process, cluster, random, _logWorker, number: 0);
         _diskThread = new SimulatedDiskThread(process, cluster, random, _diskWorker, number: 1);

@@ -48,6 +48,12 @@ public sealed partial class SimulatedDisk : IFileSystem
     /// <summary>The number of reads.</summary>
     public int Reads { get; private set; }
 
+    /// <summary>The total size of all reads.</summary>
+    public long BytesRead { get; private set; }
+
+    /// <summary>The total size of all writes.</summary>
+    public long BytesWritten { get; private set; }
+
     /// <summary>The number of writes that ended within a page.</summary>
     public int PartialPageWrites { get; private set; }
 
@@ -305,6 +311,7 @@ public sealed partial class SimulatedDisk : IFileSystem
         public int Read(long offset, Span<byte> buffer)
         {
             disk.Reads++;
+            disk.BytesRead += buffer.Length;
             return disk.ReadFrom(file, (int)offset, buffer);
         }
 
@@ -312,6 +319,7 @@ public sealed partial class SimulatedDisk : IFileSystem
         {
             disk.Operate();
             disk.Grow(file, offset + bytes.Length);
+            disk.BytesWritten += bytes.Length;
             disk.PartialPageWrites += (offset + bytes.Length) % SimulatedFile.PageBytes == 0 ? 0 : 1;
             bool isShort = disk._shortenNextWrite || disk._faults.PerMillion(disk.ShortWritesPerMillion);
             disk._shortenNextWrite = false;

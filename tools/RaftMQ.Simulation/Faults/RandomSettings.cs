@@ -72,6 +72,8 @@ internal sealed class RandomSettings
         };
         (SnapshotChunkBytes, SnapshotStepBytes) = (Vary(64 * 1024, 1, 100), Vary(256 * 1024, 1, 300));
         (ScrubStepBytes, ScrubRestTicks) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
+        IdleTicks = _random.Fork(41).OneOf<int>([200, 1, 5]);
+        Replica = Replica with { ShrinkAfterMilliseconds = _random.Fork(42).OneOf<int>([10_000, 10_000, 50, 500]) };
         AutomaticRepair = _random.Fork(2).Percent(80);
     }
 
@@ -118,6 +120,9 @@ internal sealed class RandomSettings
     /// <summary>For how many idle ticks the scrubber pauses after a complete pass.</summary>
     public int ScrubRestTicks { get; }
 
+    /// <inheritdoc cref="RaftMQ.Replica.Disk.ReplicaDisk.IdleTicks"/>
+    public int IdleTicks { get; }
+
     /// <summary>Whether a damaged folder is set aside. If not, the node waits for an empty disk.</summary>
     public bool AutomaticRepair { get; }
 
@@ -143,7 +148,7 @@ internal sealed class RandomSettings
         {
             SegmentBytes = segment,
             SpareSegments = Vary(2, 3, 4),
-            MaxPayloadBytes = Math.Min(16 * 1024, segment - 8_256),
+            MaxPayloadBytes = Math.Min(16 * 1024, segment - 8_512),
             TailBytes = Vary(8 * 1024 * 1024, 0, 200, 5_000),
             WriteAheadBytes = Vary(1024 * 1024, 1, 512, 1_000),
             ReadWindowBytes = Vary(256 * 1024, 512, 1_000, 4_096),

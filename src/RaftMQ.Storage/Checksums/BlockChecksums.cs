@@ -1,0 +1,73 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Runtime.CompilerServices;
+
+namespace RaftMQ.Storage.Checksums;
+
+/// <summary>
+/// One CRC-32C for each block of 256 bytes. With these checksums, a reader can verify one message without reading the other
+/// messages of its log entry (docs/decisions/0048). The seed of a block is the seed of its record plus the number of the block.
+/// So a block is valid only in its own place.
+/// </summary>
+internal static class BlockChecksums
+{
+    public const int BlockBytes = 256;
+
+    /// <summary>The processor computes several independent checksums in the time that one checksum takes.</summary>
+    private const int Lanes = 4;
+
+    private const int VerifiedAtOnceBytes = 64 * BlockBytes;
+
+    /// <summary>The size of the checksums of so many bytes. The last block may be shorter than the others.</summary>
+    public static int BytesFor(int dataBytes) => (dataBytes + BlockBytes - 1) / BlockBytes * sizeof(uint);
+
+    /// <summary>Writes the checksums of consecutive blocks.</summary>
+    /// <param name="seed">The seed of the first block.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static void Write(uint seed, ReadOnlySpan<byte> data, Span<byte> checksums)
+    {
+        for (; data.Length >= Lanes * BlockBytes; seed += Lanes)
+        {
+            (uint a, uint b, uint c, uint d) = (~seed, ~(seed + 1), ~(seed + 2), ~(seed + 3));
+            for (int at = 0; at < BlockBytes; at += sizeof(ulong))
+            {
+                a = BitOperations.Crc32C(a, BinaryPrimitives.ReadUInt64LittleEndian(data[at..]));
+                b = BitOperations.Crc32C(b, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + BlockBytes)..]));
+                c = BitOperations.Crc32C(c, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + (2 * BlockBytes))..]));
+                d = BitOperations.Crc32C(d, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + (3 * BlockBytes))..]));
+            }
+
+            BinaryPrimitives.WriteUInt64LittleEndian(checksums, ~(a | ((ulong)b << 32)));
+            BinaryPrimitives.WriteUInt64LittleEndian(checksums[sizeof(ulong)..], ~(c | ((ulong)d << 32)));
+            data = data[(Lanes * BlockBytes)..];
+            checksums = checksums[(Lanes * sizeof(uint))..];
+        }
+
+        for (; !data.IsEmpty; seed++)
+        {
+            int length = Math.Min(BlockBytes, data.Length);
+            BinaryPrimitives.WriteUInt32LittleEndian(checksums, Crc32C.Compute(seed, data[..length]));
+            data = data[length..];
+            checksums = checksums[sizeof(uint)..];
+        }
+    }
+
+    /// <summary>Whether consecutive blocks match their checksums.</summary>
+    /// <param name="seed">The seed of the first block.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static bool Match(uint seed, ReadOnlySpan<byte> data, ReadOnlySpan<byte> checksums)
+    {
+        Span<byte> actual = stackalloc byte[VerifiedAtOnceBytes / BlockBytes * sizeof(uint)];
+        for (int at = 0; at < data.Length; at += VerifiedAtOnceBytes)
+        {
+            int length = Math.Min(VerifiedAtOnceBytes, data.Length - at);
+            Write(seed + (uint)(at / BlockBytes), data.Slice(at, length), actual);
+            if (!checksums[BytesFor(at)..].StartsWith(actual[..BytesFor(length)]))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+}

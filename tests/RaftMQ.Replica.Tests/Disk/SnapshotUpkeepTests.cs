@@ -1,0 +1,67 @@
+namespace RaftMQ.Replica.Tests.Disk;
+
+/// <summary>The folder of a node stays near the size of its waiting messages.</summary>
+public sealed class SnapshotUpkeepTests
+{
+    private const int BodyBytes = 2_500;
+
+    /// <summary>Each message has its own page, so segments are more than half full, and are first kept whole.</summary>
+    [Fact]
+    public void An_idle_node_returns_to_its_live_bytes_and_a_fixed_overhead()
+    {
+        const int Messages = 1_000;
+        var cluster = new TestCluster(seed: 1, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("waiting"));
+        cluster.Do(1, Ask.Create("passing"));
+        for (int i = 0; i < Messages; i++)
+        {
+            cluster.Do(1, Ask.Publish("waiting", new byte[BodyBytes]));
+        }
+
+        for (int i = 0; i < 100; i++)
+        {
+            cluster.Do(1, Ask.Publish("passing", new byte[15_000]));
+            cluster.Do(1, Ask.Pop("passing"));
+        }
+
+        // The header page is a tenth of these small files.
+        long goal = (Messages * BodyBytes * 12 / 10) + (7 * TestNode.WalOptions.SegmentBytes);
+        node.Disk.UsedBytes.ShouldBeGreaterThan(goal * 3 / 2);
+        cluster.Until(() =>
+        {
+            node.RestDisk();
+            return node.Disk.UsedBytes < goal;
+        });
+
+        int snapshots = node.SnapshotsAsked;
+        cluster.Pass(ticks: 2_000);
+        node.SnapshotsAsked.ShouldBe(snapshots);
+        node.Kill();
+        node.Start();
+        cluster.Do(1, Ask.Pop("waiting")).Body().Length.ShouldBe(BodyBytes);
+    }
+
+    /// <summary>The disk gets only a few steps for each message, so that one snapshot follows the other.</summary>
+    [Fact]
+    public void Compaction_gets_its_turn_although_a_snapshot_is_always_due()
+    {
+        var cluster = new TestCluster(seed: 2, nodes: 1, options => options with { SnapshotLogBytes = 1 });
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, Ask.Create("passing"));
+        node.UpkeepIsHeld = true;
+        int mostSegments = 0;
+
+        for (int i = 0; i < 300; i++)
+        {
+            cluster.Do(1, Ask.Publish("passing", new byte[15_000]));
+            cluster.Do(1, Ask.Pop("passing"));
+            node.RestDisk();
+            cluster.Settle();
+            int segments = node.Disk.List().Count(name => name.EndsWith(".wal", StringComparison.Ordinal));
+            mostSegments = Math.Max(mostSegments, segments);
+        }
+
+        mostSegments.ShouldBeLessThan(15);
+    }
+}
