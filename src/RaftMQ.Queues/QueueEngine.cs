@@ -103,33 +103,34 @@ public sealed partial class QueueEngine
         Invariant.Require(entry.Index > _state.LastIndex, "entries are applied in the order of the log");
         Invariant.Require(entry.Index <= Message.MaxEntry, "a message can name its entry");
         Invariant.Require(entry.TimeMs >= _state.NowMs && entry.TimeMs <= Message.MaxTimeMs, "log time never falls");
-        if (!Batch.TryRead(entry.Payload, out Batch batch))
+        if (!entry.IsChecked && !Batch.TryRead(entry.Payload, out _))
         {
             throw new FormatException($"entry {entry.Index} cannot be read by this version of the program");
         }
 
-        (results.Run, results.Batch) = (batch.Run, batch.Number);
+        (uint run, ulong number) = Batch.ReadHeader(entry.Payload.Span);
+        (results.Run, results.Batch) = (run, number);
         _state.LastIndex = entry.Index;
         _state.NowMs = entry.TimeMs;
         _state.LogHash = RecordHash.OfBytes((long)_state.LogHash, entry.Payload.Span);
-        if (batch.Run != 0 && !_state.Runs.TryAdvance(batch.Run, batch.Number))
+        if (run != 0 && !_state.Runs.TryAdvance(run, number))
         {
             results.IsSkipped = true;
             return;
         }
 
-        (_scope.Run, _scope.Results) = (batch.Run, results);
-        foreach (Request request in batch)
+        (_scope.Run, _scope.Results) = (run, results);
+        for (Batch.Enumerator requests = Batch.RequestsOf(entry.Payload); requests.MoveNext();)
         {
             if (results.Work >= _state.Limits.MaxWorkPerEntry)
             {
                 // Later batches in flight must not overtake the remaining requests of this batch.
                 results.IsCut = true;
-                _state.Runs.Set(_state.Runs.FindRun(batch.Run)!.Value with { LastBatch = batch.Number + Batch.MaxInFlight });
+                _state.Runs.Set(_state.Runs.FindRun(run)!.Value with { LastBatch = number + Batch.MaxInFlight });
                 return;
             }
 
-            results.Add(_rules.Apply(request, out long work), work);
+            results.Add(_rules.Apply(requests.Current, out long work), work);
         }
     }
 

@@ -266,10 +266,11 @@ public sealed class QueueReplica
                 _backups.Start(backup);
                 break;
             case RequestInput { Request: var read }:
+                _sender.StopLingering();
                 _reads.Start(read);
                 break;
             case PeerMessageInput peer:
-                _messages.OnMessage(peer.Cluster, peer.Message);
+                _messages.OnMessage(peer);
                 break;
             case PersistedInput persisted:
                 _snapshots.PaddingBytes = persisted.PaddingBytes;

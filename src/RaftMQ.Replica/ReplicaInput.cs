@@ -67,7 +67,14 @@ public sealed record ProcessEndedInput(ServerId Server) : ReplicaInput;
 
 /// <summary>A message from another node.</summary>
 /// <param name="Cluster">The cluster of the sender when it sent the message; none if it was uninitialised.</param>
-public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput;
+public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : ReplicaInput
+{
+    /// <summary>The message. It cannot be replaced, because <see cref="AreBatchesReadable"/> depends on it.</summary>
+    public PeerMessage Message { get; } = Message;
+
+    /// <summary>Whether all batches in the message are valid. The thread that receives the message does this work.</summary>
+    internal bool AreBatchesReadable { get; } = EntryRules.AreBatchesReadable(Message);
+}
 
 /// <summary>All writes up to the given id are durable.</summary>
 /// <param name="WriteId">The id of the last durable write.</param>

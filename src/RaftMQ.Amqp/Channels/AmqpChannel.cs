@@ -97,7 +97,9 @@ internal sealed class AmqpChannel
     /// </summary>
     public void SendSettlements()
     {
-        Settlements.Send();
+        // Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.
+        int prefetch = _consumers.PrefetchOfEach is > 0 and var count ? count : AmqpConsumer.Window;
+        Settlements.Send(maxLingering: (prefetch / 2) - Unsettled.Count);
         Prefetch?.Resume();
         GrantWithheldPrefetch();
     }

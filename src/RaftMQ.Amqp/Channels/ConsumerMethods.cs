@@ -29,7 +29,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     public int Prefetch => _prefetch;
 
     /// <summary>The prefetch count of each consumer: the lower of the limits that are set, or 0.</summary>
-    private int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
+    public int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
     {
         (0, int shared) => shared,
         (int own, 0) => own,

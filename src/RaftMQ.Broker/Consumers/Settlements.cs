@@ -24,6 +24,9 @@ public sealed class Settlements
     private readonly Lock _gate = new();
     private readonly Dictionary<uint, Group> _byQueue = [];
 
+    /// <summary>The number of acknowledgements that may still linger, and the task of the last of them.</summary>
+    private (int Count, Task Done) _lingering = (0, Task.CompletedTask);
+
     internal Settlements(BrokerSession session) => _session = session;
 
     /// <summary>
@@ -45,7 +48,7 @@ public sealed class Settlements
 
             if (group.Outcome != outcome || group.Receipts.Count == MaxReceipts)
             {
-                Send(queue, group);
+                Send(queue, group, maxLingering: 0);
                 group.Outcome = outcome;
             }
 
@@ -54,13 +57,17 @@ public sealed class Settlements
     }
 
     /// <summary>Submits the collected settlements.</summary>
-    public void Send()
+    /// <param name="maxLingering">
+    /// How many acknowledgements may wait some milliseconds to share a log entry with another request (docs/decisions/0050).
+    /// Their messages still count for the prefetch, so this number must leave room for further deliveries.
+    /// </param>
+    public void Send(int maxLingering = 0)
     {
         lock (_gate)
         {
             foreach ((uint queue, Group group) in _byQueue)
             {
-                Send(queue, group);
+                Send(queue, group, maxLingering);
                 _groups.Return(group);
             }
 
@@ -69,13 +76,16 @@ public sealed class Settlements
         }
     }
 
-    private void Send(uint queue, Group group)
+    private void Send(uint queue, Group group, int maxLingering)
     {
         if (group.Receipts.Count > 0)
         {
             var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(group.Receipts));
             var settle = new Settle(queue, group.Outcome, receipts);
-            Task done = _session.ExecuteWithRetryAsync(settle);
+            int lingering = (_lingering.Done.IsCompleted ? 0 : _lingering.Count) + group.Receipts.Count;
+            bool mayLinger = group.Outcome == SettleOutcome.Accept && lingering <= maxLingering;
+            Task done = _session.ExecuteWithRetryAsync(settle, mayLinger: mayLinger);
+            _lingering = (mayLinger ? lingering : 0, done);
             Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
             group.Receipts.Clear();
             _session.DeadLetters.OnSettled(settle, done);

@@ -55,7 +55,7 @@ public sealed class Publisher
     public bool MustWait => _isCatchingUp || _pause.IsBufferFull;
 
     /// <summary>
-    /// The pool of lists. A list keeps up to 128 KiB, and only a few of a node's publishers need a list at the same time.
+    /// The pool of lists. A list keeps up to 64 KiB, and only a few of a node's publishers need a list at the same time.
     /// </summary>
     internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
 

@@ -120,9 +120,11 @@ public sealed partial class BrokerSession
     /// operation is applied, because otherwise a disconnected client would keep its messages.
     /// </summary>
     /// <param name="cancelled">The consumer that the operation cancels, if any.</param>
+    /// <param name="mayLinger">See <see cref="QueueRequest.MayLinger"/>.</param>
     /// <returns>A task that completes after the first attempt.</returns>
-    internal Task ExecuteWithRetryAsync<T>(in T operation, IDeliveryTarget? cancelled = null)
-        where T : IOperation => SubmitWithRetryAsync(AsSender(QueueRequest.Of(operation)), cancelled);
+    internal Task ExecuteWithRetryAsync<T>(in T operation, IDeliveryTarget? cancelled = null, bool mayLinger = false)
+        where T : IOperation =>
+        SubmitWithRetryAsync(AsSender(QueueRequest.Of(operation) with { MayLinger = mayLinger }), cancelled);
 
     private static bool MustRetry(in OperationResult result) =>
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);

@@ -73,8 +73,11 @@ public readonly struct Batch
         (BinaryPrimitives.ReadUInt32LittleEndian(payload[1..]),
         BinaryPrimitives.ReadUInt64LittleEndian(payload[(1 + sizeof(uint))..]));
 
+    /// <summary>Reads the requests of an entry that was validated before.</summary>
+    internal static Enumerator RequestsOf(ReadOnlyMemory<byte> payload) => new(payload, isChecked: true);
+
     /// <summary>Reads the requests in order.</summary>
-    public Enumerator GetEnumerator() => new(_payload, isChecked: true);
+    public Enumerator GetEnumerator() => RequestsOf(_payload);
 
     /// <summary>
     /// The requests in order, each with the user who sent it. The name is empty for a node's own request. User names appear only

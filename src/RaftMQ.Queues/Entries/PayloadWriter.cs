@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Numerics;
 using System.Text;
 using RaftMQ.Queues.Properties;
 
@@ -9,6 +10,15 @@ namespace RaftMQ.Queues.Entries;
 /// </summary>
 internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 * 1024 * 1024)
 {
+    /// <summary>
+    /// The size from which a buffer grows to exactly the needed size, and is handed over instead of copied. The body of a message
+    /// is the last field of its request. So a large message is copied only once.
+    /// </summary>
+    private const int LargeBytes = 32 * 1024;
+
+    /// <summary>The size of the length of a large message: three bytes hold 16 KiB to 2 MiB.</summary>
+    private const int UsualPrefixBytes = 3;
+
     private byte[] _bytes = new byte[capacity];
 
     public int Count { get; private set; }
@@ -28,9 +38,46 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     /// </summary>
     public byte[] Complete()
     {
-        byte[] written = Count == _bytes.Length && Count > largestKeptBytes ? _bytes : Written.ToArray();
+        byte[] written = _bytes;
+        if (Count == written.Length && Count >= LargeBytes)
+        {
+            _bytes = new byte[capacity];
+        }
+        else
+        {
+            written = GC.AllocateUninitializedArray<byte>(Count);
+            Written.CopyTo(written);
+        }
+
         Clear();
         return written;
+    }
+
+    /// <summary>Removes everything from an offset on.</summary>
+    public void Truncate(int count) => Count = count;
+
+    /// <summary>Begins fields whose total length will precede them as a <see cref="Number"/>.</summary>
+    /// <returns>The argument for <see cref="EndSized"/>.</returns>
+    public int BeginSized()
+    {
+        Reserve(UsualPrefixBytes);
+        return Count;
+    }
+
+    /// <summary>Writes the length before the fields, and moves the fields if the length has another size than expected.</summary>
+    public void EndSized(int start)
+    {
+        int length = Count - start;
+        int shift = (BitOperations.Log2((uint)length) / 7) + 1 - UsualPrefixBytes;
+        if (Count + shift > _bytes.Length)
+        {
+            Grow(Count + shift);
+        }
+
+        _bytes.AsSpan(start, length).CopyTo(_bytes.AsSpan(start + shift));
+        Count = start - UsualPrefixBytes;
+        Number(length);
+        Count += length;
     }
 
     public void Byte(byte value) => Reserve(1)[0] = value;
@@ -118,10 +165,17 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     {
         if (bytes > _bytes.Length - Count)
         {
-            Array.Resize(ref _bytes, Math.Max(_bytes.Length * 2, Count + bytes));
+            Grow(bytes >= Math.Max(LargeBytes, Count) ? Count + bytes : Math.Max(_bytes.Length * 2, Count + bytes));
         }
 
         Count += bytes;
         return _bytes.AsSpan(Count - bytes, bytes);
+    }
+
+    private void Grow(int bytes)
+    {
+        byte[] larger = GC.AllocateUninitializedArray<byte>(bytes);
+        Written.CopyTo(larger);
+        _bytes = larger;
     }
 }

@@ -66,10 +66,11 @@ public readonly struct Request
         return request.ReadOperation();
     }
 
-    /// <summary>Writes a request to an empty writer.</summary>
+    /// <summary>Appends a request to a writer, and checks its fields.</summary>
     internal static void Write<T>(PayloadWriter writer, in T operation, ReadOnlySpan<byte> key, uint? epoch)
         where T : IOperation
     {
+        int start = writer.Count;
         writer.Byte((byte)((key.IsEmpty ? 0 : HasKey) | (epoch is null ? 0 : HasEpoch)));
         if (!key.IsEmpty)
         {
@@ -83,7 +84,7 @@ public readonly struct Request
 
         writer.Byte((byte)operation.Kind);
         operation.Write(writer);
-        if (!TryRead(writer.Written, 0, 0, isChecked: false, out _))
+        if (!TryRead(writer.Written, start, 0, isChecked: false, out _))
         {
             throw new ArgumentException($"a field of this {operation.Kind} is outside its limits", nameof(operation));
         }

@@ -17,7 +17,6 @@ public sealed class RequestList
     private const int LargestKeptBytes = 64 * 1024;
 
     private readonly PayloadWriter _requests = new(InitialBytes, LargestKeptBytes);
-    private readonly PayloadWriter _next = new(largestKeptBytes: LargestKeptBytes);
 
     /// <summary>The number of requests, at most <see cref="BatchWriter.MaxRequests"/>.</summary>
     public int Count { get; private set; }
@@ -32,17 +31,25 @@ public sealed class RequestList
         where T : IOperation
     {
         ArgumentOutOfRangeException.ThrowIfEqual(Count, BatchWriter.MaxRequests);
-        _next.Clear();
-        Request.Write(_next, operation, key: default, epoch);
-        _requests.Number(_next.Count);
-        _requests.Bytes(_next.Written.Span);
+        int before = _requests.Count;
+        try
+        {
+            int start = _requests.BeginSized();
+            Request.Write(_requests, operation, key: default, epoch);
+            _requests.EndSized(start);
+        }
+        catch (ArgumentException)
+        {
+            _requests.Truncate(before);
+            throw;
+        }
+
         Count++;
     }
 
     /// <summary>Returns the requests, each with a length prefix, and empties the list.</summary>
     public byte[] Complete()
     {
-        _next.Clear();
         Count = 0;
         return _requests.Complete();
     }

@@ -34,14 +34,14 @@ internal sealed class Page<TKey, TValue>
     public void Open(int index)
     {
         int after = Count - index;
-        Array.Copy(Keys, index, Keys, index + 1, after);
+        Move(Keys, index, index + 1, after);
         if (Children is not null)
         {
-            Array.Copy(Children, index, Children, index + 1, after);
+            Move(Children, index, index + 1, after);
         }
         else
         {
-            Array.Copy(Values, index, Values, index + 1, after);
+            Move(Values, index, index + 1, after);
         }
 
         Count++;
@@ -52,15 +52,15 @@ internal sealed class Page<TKey, TValue>
     {
         Count--;
         int after = Count - index;
-        Array.Copy(Keys, index + 1, Keys, index, after);
+        Move(Keys, index + 1, index, after);
         if (Children is not null)
         {
-            Array.Copy(Children, index + 1, Children, index, after);
+            Move(Children, index + 1, index, after);
             Children[Count] = null!;
         }
         else
         {
-            Array.Copy(Values, index + 1, Values, index, after);
+            Move(Values, index + 1, index, after);
             Values[Count] = default!;
         }
     }
@@ -103,5 +103,14 @@ internal sealed class Page<TKey, TValue>
         (Keys, other.Keys) = (other.Keys, Keys);
         (Values, other.Values) = (other.Values, Values);
         (Count, other.Count) = (other.Count, Count);
+    }
+
+    /// <summary>Moves items within an array. <c>Array.Copy</c> would check the types each time.</summary>
+    private static void Move<T>(T[] items, int from, int to, int count)
+    {
+        if (count > 0)
+        {
+            items.AsSpan(from, count).CopyTo(items.AsSpan(to));
+        }
     }
 }

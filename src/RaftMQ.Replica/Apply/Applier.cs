@@ -16,6 +16,9 @@ namespace RaftMQ.Replica.Apply;
 internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshots, ClientRequests requests)
 {
     private readonly EngineResults _results = new();
+
+    /// <summary>The last entry that came from the disk at startup. Later entries were validated when they arrived.</summary>
+    private readonly LogIndex _recovered = context.Core.Log.Last.Index;
     private ReadOnlyMemory<LogEntry> _loaded;
     private ReadOnlyMemory<LogEntry> _loadedNext;
     private bool _isLoading;
@@ -103,7 +106,8 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         }
 
         context.Applied = entry.Position;
-        hasResults = Execute(context.Machine, entry, _results);
+        bool isChecked = entry.Index > _recovered && entry.Index >= context.Core.Log.FirstInMemory;
+        hasResults = Execute(context.Machine, entry, _results, isChecked);
         _work = Math.Max(Work.Request, hasResults ? _results.Work : 0);
         return true;
     }
@@ -134,9 +138,10 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     }
 
     /// <summary>Applies an entry. No-op and membership entries do not change the state machine.</summary>
+    /// <param name="isChecked">See <see cref="CommittedEntry.IsChecked"/>.</param>
     /// <returns>True if the entry contained requests. Only then are there results.</returns>
     /// <exception cref="EntryFailedException">The state machine has thrown, and must not be used any more.</exception>
-    public static bool Execute(QueueEngine machine, in LogEntry entry, EngineResults results)
+    public static bool Execute(QueueEngine machine, in LogEntry entry, EngineResults results, bool isChecked = false)
     {
         if (RequestsOf(entry) is not { } requests)
         {
@@ -146,7 +151,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         Exception cause;
         try
         {
-            machine.Apply(requests, results);
+            machine.Apply(requests with { IsChecked = isChecked && entry.Kind == EntryKind.Command }, results);
             return true;
         }
         catch (Exception thrown)

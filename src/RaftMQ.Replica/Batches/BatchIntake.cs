@@ -3,6 +3,7 @@ using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Batches;
@@ -21,9 +22,11 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
     private Term _term;
 
     /// <summary>Checks an entry that another node has sent for the log, and queues the entry.</summary>
+    /// <param name="isReadable">See <see cref="PeerMessageInput.AreBatchesReadable"/>.</param>
     /// <returns>The reason if the entry is invalid and was dropped; otherwise null.</returns>
-    public string? Receive(ServerId from, ReadOnlyMemory<byte> entry)
+    public string? Receive(BatchMessage message, bool isReadable)
     {
+        (ServerId from, ReadOnlyMemory<byte> entry) = (message.From, message.Entry);
         if (context.Core.Role != Role.Leader)
         {
             return null;
@@ -34,12 +37,12 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
             return $"it sends a batch of {entry.Length} bytes; {LogEntry.MaxPayloadBytes} are allowed";
         }
 
-        if (!Batch.TryRead(entry, out Batch batch))
+        if (!isReadable)
         {
             return "it sends a batch that this program cannot read";
         }
 
-        if (batch.Run == 0 && !OpensRunOf(from.Node, batch))
+        if (Batch.ReadHeader(entry.Span).Run == 0 && !OpensRunOf(from.Node, entry))
         {
             return "it sends an entry that only a leader may propose";
         }
@@ -112,13 +115,6 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
         return true;
     }
 
-    private static bool OpensRunOf(NodeId node, Batch batch)
-    {
-        foreach (Request request in batch)
-        {
-            return request.ReadOperation() is OpenRun open && open.Node == node.Value;
-        }
-
-        return false;
-    }
+    private static bool OpensRunOf(NodeId node, ReadOnlyMemory<byte> entry) => Batch.TryRead(entry, out Batch batch)
+        && batch.WithUsers().First().Request.ReadOperation() is OpenRun open && open.Node == node.Value;
 }

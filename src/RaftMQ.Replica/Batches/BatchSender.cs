@@ -26,6 +26,9 @@ internal sealed class BatchSender
     private bool _mayHaveMoreToSend;
     private long _appliedMs = long.MinValue;
 
+    /// <summary>How many of the waiting requests may linger, and until when, in monotonic milliseconds.</summary>
+    private (int Count, long UntilMs) _lingering;
+
     public BatchSender(ReplicaContext context, BatchIntake intake)
     {
         (_context, _intake) = (context, intake);
@@ -64,7 +67,14 @@ internal sealed class BatchSender
         ((IBatchedRequest)operation).IsSent = false;
         _window.Waiting.Add(operation);
         _mayHaveMoreToSend = true;
+        if (operation.Request.MayLinger && _lingering.Count++ == 0)
+        {
+            _lingering.UntilMs = _context.NowMs + _context.Options.LingerMilliseconds;
+        }
     }
+
+    /// <summary>Lets the lingering requests leave in this turn.</summary>
+    public void StopLingering() => _lingering = default;
 
     /// <summary>Whether a request waits because its virtual host is rate limited, and not because of a failure.</summary>
     public bool IsSlowedDown(PendingOperation operation) =>
@@ -92,8 +102,12 @@ internal sealed class BatchSender
             Send(BatchWriter.Alone(_run.Proposal(OwnRun) with { LostAfterMs = (uint)_context.Options.LostNodeMilliseconds }));
         }
 
-        _window.Waiting.MaxWorkPerEntry = _context.Machine.Limits.MaxWorkPerEntry;
-        _window.Send(_context.NowMs);
+        if (_window.Waiting.Count > _lingering.Count || _context.NowMs >= _lingering.UntilMs)
+        {
+            StopLingering();
+            _window.Waiting.MaxWorkPerEntry = _context.Machine.Limits.MaxWorkPerEntry;
+            _window.Send(_context.NowMs);
+        }
     }
 
     /// <summary>Retransmits the batches in flight if no batch was applied for a while.</summary>

@@ -13,7 +13,8 @@ internal static class EntryRules
     /// <summary>Returns the rule that one of the entries breaks, or null.</summary>
     /// <param name="entries">Entries that satisfy the <see cref="MessageRules"/>.</param>
     /// <param name="understands">The cluster versions that this program supports.</param>
-    public static string? Broken(ReadOnlySpan<LogEntry> entries, ClusterVersions understands)
+    /// <param name="areBatchesReadable">True if <see cref="AreBatchesReadable"/> has accepted the entries.</param>
+    public static string? Broken(ReadOnlySpan<LogEntry> entries, ClusterVersions understands, bool areBatchesReadable = false)
     {
         foreach (ref readonly LogEntry entry in entries)
         {
@@ -22,13 +23,30 @@ internal static class EntryRules
                 return $"entry {entry.Position} has the time {entry.Time}; the latest valid time is {Queues.Message.MaxTimeMs}";
             }
 
-            if (!CanBeApplied(entry, understands))
+            if (!(areBatchesReadable && entry.Kind == EntryKind.Command) && !CanBeApplied(entry, understands))
             {
                 return $"entry {entry.Position} contains requests that this program cannot read";
             }
         }
 
         return null;
+    }
+
+    /// <summary>Whether all batches in a message can be read. Needs no state, so any thread may call it.</summary>
+    public static bool AreBatchesReadable(PeerMessage message)
+    {
+        if (message is RaftPeerMessage { Message: AppendEntries append })
+        {
+            foreach (ref readonly LogEntry entry in append.Entries.Span)
+            {
+                if (entry.Kind == EntryKind.Command && !Batch.TryRead(entry.Payload, out _))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return message is not BatchMessage batch || Batch.TryRead(batch.Entry, out _);
     }
 
     /// <summary>Whether a timestamp is in the range that the queues can store.</summary>

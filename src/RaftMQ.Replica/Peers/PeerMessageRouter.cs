@@ -16,8 +16,9 @@ internal sealed class PeerMessageRouter(
     ReplicaContext context, Bootstrap bootstrap, BatchIntake intake, StatusReports reports, VersionController version,
     Action<OlderCopy> onOlderCopy)
 {
-    public void OnMessage(ClusterId cluster, PeerMessage message)
+    public void OnMessage(PeerMessageInput input)
     {
+        (ClusterId cluster, PeerMessage message) = input;
         if (message is BootstrapMessage firstEntry)
         {
             OnBootstrapMessage(cluster, firstEntry);
@@ -36,10 +37,10 @@ internal sealed class PeerMessageRouter(
         switch (message)
         {
             case RaftPeerMessage raft:
-                OnRaftMessage(raft.Message);
+                OnRaftMessage(raft.Message, input.AreBatchesReadable);
                 break;
             case BatchMessage batch:
-                context.WrongMessages.OnDropped(message.From.Node, intake.Receive(batch.From, batch.Entry));
+                context.WrongMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
                 break;
             case StatusReport report:
                 reports.OnReport(report);
@@ -50,7 +51,7 @@ internal sealed class PeerMessageRouter(
         }
     }
 
-    private void OnRaftMessage(Message message)
+    private void OnRaftMessage(Message message, bool areBatchesReadable)
     {
         string? wrong = MessageRules.Broken(message, context.Options.Understands);
         if (wrong is null && message is AppendEntries append)
@@ -61,7 +62,7 @@ internal sealed class PeerMessageRouter(
                 return;
             }
 
-            wrong = EntryRules.Broken(append.Entries.Span, context.Options.Understands);
+            wrong = EntryRules.Broken(append.Entries.Span, context.Options.Understands, areBatchesReadable);
         }
 
         bool wasOlderCopy = context.Core.OlderCopy is not null;

@@ -52,6 +52,12 @@ public readonly record struct QueueRequest
     /// </summary>
     public bool AddsToQueues { get; init; }
 
+    /// <summary>
+    /// Whether nobody waits for the request, so that it may wait for the next request of this node. It waits at most
+    /// <see cref="ReplicaOptions.LingerMilliseconds"/>, and no other request overtakes it.
+    /// </summary>
+    public bool MayLinger { get; init; }
+
     /// <summary>Creates one request from a list of publishes, which are sent and completed together. Empties the list.</summary>
     /// <param name="publishes">Only <see cref="Publish"/>, at least one.</param>
     public static QueueRequest Of(RequestList publishes)

@@ -50,7 +50,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
             throw new PeerProtocolException($"a length of {count} with {_rest.Length} bytes left");
         }
 
-        return count == 0 ? [] : Take((int)count).ToArray();
+        byte[] copy = count == 0 ? [] : GC.AllocateUninitializedArray<byte>((int)count);
+        Take(copy.Length).CopyTo(copy);
+        return copy;
     }
 
     /// <summary>Returns a copy of the remaining bytes.</summary>

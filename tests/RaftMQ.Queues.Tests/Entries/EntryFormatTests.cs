@@ -192,7 +192,46 @@ public sealed class EntryFormatTests
         long before = GC.GetAllocatedBytesForCurrentThread();
         list.Add(large);
 
-        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeGreaterThan(2L * BodyBytes, "both buffers grow again");
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeGreaterThan(BodyBytes, "the buffer grows again");
+    }
+
+    [Theory]
+    [InlineData(64 * 1024)]
+    [InlineData(1024 * 1024)]
+    public void A_large_message_is_allocated_once_for_its_request_and_once_for_its_batch(int bodyBytes)
+    {
+        var large = new Publish(MessageContent.For(Name, new byte[bodyBytes]));
+        (var list, var writer) = (new RequestList(), new BatchWriter());
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        list.Add(large);
+        writer.TryAddList(list.Complete(), 1);
+        writer.Complete(1, 1);
+
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan((2L * bodyBytes) + 16_384);
+    }
+
+    /// <summary>The length of a request needs one more byte from 2⁷, 2¹⁴ and 2²¹ on.</summary>
+    [Theory]
+    [InlineData(1 << 7)]
+    [InlineData(1 << 14)]
+    [InlineData(1 << 21)]
+    public void A_list_has_the_right_length_before_requests_of_any_size_and_nothing_of_a_refused_request(int limit)
+    {
+        for (int bytes = limit - 24; bytes < limit; bytes++)
+        {
+            byte[] body = [.. Enumerable.Repeat((byte)bytes, bytes - 1), 7];
+            var publish = new Publish(MessageContent.For(Name, body));
+            var list = new RequestList();
+            Should.Throw<ArgumentException>(() => list.Add(publish with { DelayMs = long.MaxValue }));
+            list.Add(publish);
+            (var single, var listed) = (new BatchWriter(), new BatchWriter());
+
+            single.TryAdd(Request.Encode(publish));
+            listed.TryAddList(list.Complete(), 1);
+
+            listed.Complete(1, 1).AsSpan().SequenceEqual(single.Complete(1, 1)).ShouldBeTrue($"{bytes} bytes");
+        }
     }
 
     [Fact]
