@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace RaftMQ.Node;
 
 /// <summary>
@@ -15,19 +17,20 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     private const int YieldsBeforeSleep = 20;
 
     /// <summary>
-    /// The longest gap between items at which the owner counts as busy. Items that are further apart, such as heartbeats, do not
-    /// make the owner spin.
+    /// How many sleeps in a row must be short before the owner spins. At a few hundred messages a second, a long sleep follows
+    /// each message. Spinning gains nothing then, and takes a quarter of the processor time.
     /// </summary>
-    private const int BusyGapMs = 10;
+    private const int ShortSleepsBeforeSpin = 16;
+
+    private static readonly TimeSpan ShortSleep = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
     private readonly AutoResetEvent _arrived = new(false);
     private Queue<T> _waiting = new();
     private long _waitingBytes;
     private long _takenBytes;
-    private long _lastItemsMs;
+    private int _shortSleeps;
     private bool _ownerSleeps;
-    private bool _ownerIsBusy;
 
     /// <summary>The number of waiting items. It may change at any time.</summary>
     public int Count => _waiting.Count;
@@ -65,21 +68,19 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <param name="timeoutMs">The longest time to wait in milliseconds; 0 to return at once.</param>
     public void Take(ref Queue<T> taken, int timeoutMs)
     {
-        for (int i = 0; isUrgent && i < YieldsBeforeSleep && _ownerIsBusy && timeoutMs > 0 && Count == 0; i++)
+        bool spins = isUrgent && timeoutMs > 0 && _shortSleeps == ShortSleepsBeforeSpin;
+        for (int i = 0; spins && i < YieldsBeforeSleep && Count == 0; i++)
         {
             Thread.Yield();
         }
 
-        bool any = TrySwap(ref taken, willSleep: timeoutMs > 0);
-        if (!any && timeoutMs > 0)
+        if (!TrySwap(ref taken, willSleep: timeoutMs > 0) && timeoutMs > 0)
         {
+            long began = Stopwatch.GetTimestamp();
             _arrived.WaitOne(timeoutMs);
-            any = TrySwap(ref taken, willSleep: false);
+            _shortSleeps = Stopwatch.GetElapsedTime(began) < ShortSleep ? Math.Min(_shortSleeps + 1, ShortSleepsBeforeSpin) : 0;
+            TrySwap(ref taken, willSleep: false);
         }
-
-        long nowMs = Environment.TickCount64;
-        _ownerIsBusy = any && nowMs - _lastItemsMs <= BusyGapMs;
-        _lastItemsMs = any ? nowMs : _lastItemsMs;
     }
 
     private bool TrySwap(ref Queue<T> taken, bool willSleep)

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace RaftMQ.Storage.Checksums;
 
@@ -16,25 +17,60 @@ internal static class BlockChecksums
     /// <summary>The processor computes several independent checksums in the time that one checksum takes.</summary>
     private const int Lanes = 4;
 
-    private const int VerifiedAtOnceBytes = 64 * BlockBytes;
+    private const int BlockWords = BlockBytes / sizeof(ulong);
+
+    /// <summary>So much data stays in the processor's first cache.</summary>
+    private const int StepBytes = 64 * BlockBytes;
 
     /// <summary>The size of the checksums of so many bytes. The last block may be shorter than the others.</summary>
     public static int BytesFor(int dataBytes) => (dataBytes + BlockBytes - 1) / BlockBytes * sizeof(uint);
 
+    /// <summary>Copies data, and writes its checksums directly after the copy.</summary>
+    /// <param name="seed">The seed of the first block.</param>
+    public static void Copy(uint seed, ReadOnlySpan<byte> data, Span<byte> into)
+    {
+        for (int at = 0; at < data.Length; at += StepBytes)
+        {
+            ReadOnlySpan<byte> step = data.Slice(at, Math.Min(StepBytes, data.Length - at));
+            step.CopyTo(into[at..]);
+            Write(seed + (uint)(at / BlockBytes), step, into[(data.Length + BytesFor(at))..]);
+        }
+    }
+
+    /// <summary>Whether consecutive blocks match their checksums.</summary>
+    /// <param name="seed">The seed of the first block.</param>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public static bool Match(uint seed, ReadOnlySpan<byte> data, ReadOnlySpan<byte> checksums)
+    {
+        Span<byte> actual = stackalloc byte[StepBytes / BlockBytes * sizeof(uint)];
+        for (int at = 0; at < data.Length; at += StepBytes)
+        {
+            int length = Math.Min(StepBytes, data.Length - at);
+            Write(seed + (uint)(at / BlockBytes), data.Slice(at, length), actual);
+            if (!checksums[BytesFor(at)..].StartsWith(actual[..BytesFor(length)]))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Writes the checksums of consecutive blocks.</summary>
     /// <param name="seed">The seed of the first block.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static void Write(uint seed, ReadOnlySpan<byte> data, Span<byte> checksums)
+    private static void Write(uint seed, ReadOnlySpan<byte> data, Span<byte> checksums)
     {
-        for (; data.Length >= Lanes * BlockBytes; seed += Lanes)
+        for (; BitConverter.IsLittleEndian && data.Length >= Lanes * BlockBytes; seed += Lanes)
         {
+            ReadOnlySpan<ulong> words = MemoryMarshal.Cast<byte, ulong>(data)[..(Lanes * BlockWords)];
             (uint a, uint b, uint c, uint d) = (~seed, ~(seed + 1), ~(seed + 2), ~(seed + 3));
-            for (int at = 0; at < BlockBytes; at += sizeof(ulong))
+            for (int at = 0; at < BlockWords; at++)
             {
-                a = BitOperations.Crc32C(a, BinaryPrimitives.ReadUInt64LittleEndian(data[at..]));
-                b = BitOperations.Crc32C(b, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + BlockBytes)..]));
-                c = BitOperations.Crc32C(c, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + (2 * BlockBytes))..]));
-                d = BitOperations.Crc32C(d, BinaryPrimitives.ReadUInt64LittleEndian(data[(at + (3 * BlockBytes))..]));
+                a = BitOperations.Crc32C(a, words[at]);
+                b = BitOperations.Crc32C(b, words[at + BlockWords]);
+                c = BitOperations.Crc32C(c, words[at + (2 * BlockWords)]);
+                d = BitOperations.Crc32C(d, words[at + (3 * BlockWords)]);
             }
 
             BinaryPrimitives.WriteUInt64LittleEndian(checksums, ~(a | ((ulong)b << 32)));
@@ -50,24 +86,5 @@ internal static class BlockChecksums
             data = data[length..];
             checksums = checksums[sizeof(uint)..];
         }
-    }
-
-    /// <summary>Whether consecutive blocks match their checksums.</summary>
-    /// <param name="seed">The seed of the first block.</param>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public static bool Match(uint seed, ReadOnlySpan<byte> data, ReadOnlySpan<byte> checksums)
-    {
-        Span<byte> actual = stackalloc byte[VerifiedAtOnceBytes / BlockBytes * sizeof(uint)];
-        for (int at = 0; at < data.Length; at += VerifiedAtOnceBytes)
-        {
-            int length = Math.Min(VerifiedAtOnceBytes, data.Length - at);
-            Write(seed + (uint)(at / BlockBytes), data.Slice(at, length), actual);
-            if (!checksums[BytesFor(at)..].StartsWith(actual[..BytesFor(length)]))
-            {
-                return false;
-            }
-        }
-
-        return true;
     }
 }

@@ -297,8 +297,9 @@ public sealed class LogWriter : IDisposable
         Invariant.Require(_spares.Count > 0, "a spare segment is ready before it is needed");
         SpareSegment spare = _spares.Dequeue();
         var header = new SegmentHeader(_options.SegmentBytes, _drawId(), (ulong)number, previous);
-        Span<byte> bytes = stackalloc byte[SegmentHeader.Size];
-        header.Write(bytes);
+        Span<byte> bytes = stackalloc byte[Page.Bytes];
+        bytes.Clear();
+        header.Write(bytes[..SegmentHeader.Size]);
         spare.File.Write(0, bytes);
         var segment = new SegmentWriter(spare.File, header, number, Page.Bytes, header.Seed, _options.WriteAheadBytes);
         _segment?.PassBufferTo(segment);

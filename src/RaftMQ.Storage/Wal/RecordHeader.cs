@@ -135,10 +135,9 @@ internal readonly record struct RecordHeader
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], Index);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], Term);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[48..], Extra);
-        payload.CopyTo(bytes[Size..]);
         uint headerCrc = Crc32C.Compute(seed, bytes[CheckedFrom..Size]);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[HeaderCrcOffset..], headerCrc);
-        BlockChecksums.Write(headerCrc, payload, bytes[(Size + Length)..]);
+        BlockChecksums.Copy(headerCrc, payload, bytes[Size..]);
         uint crc = CrcOf(bytes, seed);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes, crc);
         return crc;

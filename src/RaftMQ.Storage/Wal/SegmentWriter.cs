@@ -63,6 +63,12 @@ internal sealed class SegmentWriter : IDisposable
     public IndexPoint Add(RecordHeader header, ReadOnlySpan<byte> payload)
     {
         Invariant.Require(HasSpaceFor(payload.Length), "a record fits its segment");
+        if (_buffered >= _writeAheadBytes)
+        {
+            // Write before a record and not after it, so that the last record of a unit is written together with its padding.
+            WriteBuffered();
+        }
+
         int at = Page.AlignRecord(_buffered);
         EnsureBuffer(at + header.RecordBytes);
         _buffer.AsSpan(_buffered, at - _buffered).Clear();
@@ -71,11 +77,6 @@ internal sealed class SegmentWriter : IDisposable
         _lastCrc = header.Write(_buffer.AsSpan(at), payload, _seed);
         _buffered = at + header.RecordBytes;
         _lastEnd = _written + _buffered;
-        if (_buffered >= _writeAheadBytes)
-        {
-            WriteBuffered();
-        }
-
         return point;
     }
 

@@ -51,7 +51,7 @@ public sealed class SpareSegmentsTests
         folder.Disk.FreeBytes.ShouldBe(13L * TestLog.SegmentBytes);
     }
 
-    /// <summary>With small steps, a record that fills the buffer is written before its unit ends.</summary>
+    /// <summary>With small steps, most records of a unit reach the file before the unit ends.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
