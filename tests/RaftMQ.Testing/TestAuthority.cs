@@ -37,13 +37,13 @@ public sealed class TestAuthority
     /// <summary>Returns the certificate of a user; negative days give an expired certificate.</summary>
     public X509Certificate2 Client(string user, int days = 100) => Issue(user, days, [ClientUsage]);
 
-    /// <summary>Returns any certificate for loopback, with its key.</summary>
-    public X509Certificate2 Issue(string name, int days, string[] usages, bool isRsa = false)
+    /// <summary>Returns any certificate for 127.0.0.1 and a host name, with its key.</summary>
+    public X509Certificate2 Issue(string name, int days, string[] usages, bool isRsa = false, string host = "localhost")
     {
         using AsymmetricAlgorithm key = NewKey(isRsa);
         CertificateRequest request = Request(name, key);
         var hosts = new SubjectAlternativeNameBuilder();
-        hosts.AddDnsName("localhost");
+        hosts.AddDnsName(host);
         hosts.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(hosts.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. usages.Select(each => new Oid(each))], false));

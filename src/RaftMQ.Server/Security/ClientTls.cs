@@ -29,7 +29,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
             HandshakeTimeout = HandshakeTimeout,
-            OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake.Connection, protocol)),
+            OnConnection = handshake => ValueTask.FromResult(OptionsFor(handshake, protocol)),
         });
         listen.Use(next => connection =>
         {
@@ -53,14 +53,28 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         }
     };
 
-    private SslServerAuthenticationOptions OptionsFor(ConnectionContext connection, SslApplicationProtocol protocol)
+    /// <summary>
+    /// Chooses the public certificate, unless only the node certificate has the requested name. A joining node and
+    /// <c>raftmq cluster</c> use the names of the members, and a public authority does not sign internal names.
+    /// </summary>
+    private static CertificateSet CertificateFor(string serverName, CertificateSet node, CertificateSet? other)
     {
+        return other is null || (Matches(node) && !Matches(other)) ? node : other;
+
+        // The client chooses the name, and MatchesHostname throws for an invalid name.
+        bool Matches(CertificateSet set) =>
+            Uri.CheckHostName(serverName) == UriHostNameType.Dns && set.Own.TargetCertificate.MatchesHostname(serverName);
+    }
+
+    private SslServerAuthenticationOptions OptionsFor(TlsHandshakeCallbackContext handshake, SslApplicationProtocol protocol)
+    {
+        ConnectionContext connection = handshake.Connection;
         (CertificateSet node, CertificateSet? other) = (certificates.Node, certificates.Public);
         X509ChainPolicy policy = node.Authorities.PolicyFor(TrustedAuthorities.ClientUsage);
         policy.CustomTrustStore.AddRange(other?.Authorities.Certificates.ToArray() ?? []);
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = (other ?? node).Own,
+            ServerCertificateContext = CertificateFor(handshake.ClientHelloInfo.ServerName, node, other).Own,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
             ApplicationProtocols = [protocol],
             AllowRenegotiation = false,

@@ -79,6 +79,27 @@ public sealed class TlsPortTests : IAsyncDisposable
         _certificates!.ForPeers().Authorities.Certificates.ShouldBe([_authority.Certificate]);
     }
 
+    [Theory]
+    [InlineData("*.mq.example.com", "localhost", "CN=raftmq-node")]
+    [InlineData("*.mq.example.com", "orders.mq.example.com", "CN=mq")]
+    [InlineData("*.mq.example.com", "unknown.example.com", "CN=mq")]
+    [InlineData("*.mq.example.com", "not!valid", "CN=mq")]
+    [InlineData("*.mq.example.com", "", "CN=mq")]
+    [InlineData("localhost", "localhost", "CN=mq")]
+    public async Task A_client_sees_the_public_certificate_unless_only_the_node_certificate_has_the_requested_name(
+        string publicName, string requested, string expected)
+    {
+        X509Certificate2 shown = _public.Issue("mq", 90, [TestAuthority.ServerUsage], host: publicName);
+        await StartAsync(_public.WriteFolder(Path.Combine(_root, "public"), shown));
+        using var client = new TcpClient("127.0.0.1", _listener!.Address.Port);
+        await using var tls = new SslStream(client.GetStream(), false, (_, seen, _, _) => seen?.Subject == expected);
+
+        await tls.AuthenticateAsClientAsync(
+            new SslClientAuthenticationOptions { TargetHost = requested }, TestContext.Current.CancellationToken);
+
+        tls.RemoteCertificate!.Subject.ShouldBe(expected);
+    }
+
     [Fact]
     public async Task A_request_in_clear_text_is_told_to_use_https()
     {
