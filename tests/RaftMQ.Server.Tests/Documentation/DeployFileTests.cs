@@ -34,7 +34,7 @@ public sealed class DeployFileTests
     [InlineData(3)]
     public void A_service_of_the_compose_file_starts_its_own_node(int id)
     {
-        JsonNode service = Yaml("compose/compose.yaml").Single()["services"]![$"raftmq-{id}"]!;
+        JsonNode service = Yaml("compose/compose.yaml")["services"]![$"raftmq-{id}"]!;
         (string, string)[] environment = [.. service["environment"]!.AsObject().Select(each => (each.Key, $"{each.Value}"))];
 
         ServeConfiguration node = Serve(Texts(service["command"]), Read("compose/node.json"), environment);
@@ -51,29 +51,14 @@ public sealed class DeployFileTests
         $"{service["image"]}".ShouldBe($"raftmq:{ProgramVersion.Number}");
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public void A_pod_of_the_stateful_set_starts_its_own_node(int id)
+    /// <summary>The templates need Helm, so <c>scripts/client-tests helm</c> checks them.</summary>
+    [Fact]
+    public void The_chart_has_the_version_of_the_program()
     {
-        JsonNode[] objects = Yaml("kubernetes/raftmq.yaml");
-        JsonNode Find(string kind, string name) =>
-            objects.Single(each => $"{each["kind"]}" == kind && $"{each["metadata"]!["name"]}" == name);
-        JsonNode set = Find("StatefulSet", "raftmq")["spec"]!;
-        JsonNode container = set["template"]!["spec"]!["containers"]![0]!;
-        string file = $"{Find("ConfigMap", "raftmq")["data"]!["node.json"]}";
+        JsonNode chart = Yaml("helm/raftmq/Chart.yaml");
 
-        ServeConfiguration node = Serve(Texts(container["args"]), file, (Texts(container["env"], "name").Single(), $"{id}"));
-
-        node.Self.Peer.Host.ShouldBe($"raftmq-{id}.{set["serviceName"]}");
-        $"{set["replicas"]}".ShouldBe($"{node.Members.Count}");
-        Texts(container["volumeMounts"], "mountPath")
-            .ShouldBe([Path.GetDirectoryName(ConfigurationPath)!, node.TlsFolder!, Path.GetDirectoryName(node.DataFolder)!]);
-        Texts(Find("Service", "raftmq-clients")["spec"]!["ports"], "port").ShouldBe(ClientPorts(node));
-        $"{container["readinessProbe"]!["httpGet"]!["port"]}".ShouldBe(ClientPorts(node)[0]);
-        $"{container["livenessProbe"]!["httpGet"]!["port"]}".ShouldBe(ClientPorts(node)[0]);
-        $"{container["image"]}".ShouldEndWith($"/raftmq:{ProgramVersion.Number}");
+        $"{chart["version"]}".ShouldBe(ProgramVersion.Number);
+        $"{chart["appVersion"]}".ShouldBe(ProgramVersion.Number);
     }
 
     /// <summary>Reads a command line and a configuration as <c>raftmq serve</c> does.</summary>
@@ -103,21 +88,14 @@ public sealed class DeployFileTests
     private static string[] ClientPorts(ServeConfiguration node) =>
         [$"{node.Listeners[ListenerKind.Client].Port}", $"{node.Listeners[ListenerKind.Amqp].Port}"];
 
-    private static string[] Texts(JsonNode? list, string? key = null) =>
-        [.. list!.AsArray().Select(item => $"{(key is null ? item : item![key])}")];
+    private static string[] Texts(JsonNode? list) => [.. list!.AsArray().Select(item => $"{item}")];
 
     private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePageTests.Root(), "deploy", path));
 
-    /// <summary>The documents of a YAML file.</summary>
-    private static JsonNode[] Yaml(string path)
+    private static JsonNode Yaml(string path)
     {
-        IDeserializer reader = new DeserializerBuilder().Build();
-        ISerializer writer = new SerializerBuilder().JsonCompatible().Build();
-        return
-        [
-            .. Read(path).Split("\n---\n")
-                .Select(document => reader.Deserialize(new MergingParser(new Parser(new StringReader(document)))))
-                .Select(document => JsonNode.Parse(writer.Serialize(document))!),
-        ];
+        var parser = new MergingParser(new Parser(new StringReader(Read(path))));
+        object? document = new DeserializerBuilder().Build().Deserialize(parser);
+        return JsonNode.Parse(new SerializerBuilder().JsonCompatible().Build().Serialize(document))!;
     }
 }

@@ -1,69 +1,13 @@
-# Three nodes. Create the secret raftmq-tls first: docs/guides/kubernetes.md
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: raftmq
-data:
-  node.json: |
-    {
-      "dataFolder": "/data/node",
-      "tls": { "folder": "/tls" },
-      "clientListen": "[::]:8080",
-      "peerListen": "[::]:7001",
-      "amqpListen": "[::]:5671",
-      "members": [
-        { "node": 1, "client": "raftmq-1.raftmq:8080", "peer": "raftmq-1.raftmq:7001" },
-        { "node": 2, "client": "raftmq-2.raftmq:8080", "peer": "raftmq-2.raftmq:7001" },
-        { "node": 3, "client": "raftmq-3.raftmq:8080", "peer": "raftmq-3.raftmq:7001" }
-      ]
-    }
----
-# The names of the nodes. The nodes need them before they are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: raftmq
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    app: raftmq
-  ports:
-    - name: peers
-      port: 7001
----
-# For clients: only nodes that are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: raftmq-clients
-spec:
-  selector:
-    app: raftmq
-  ports:
-    - name: https
-      port: 8080
-    - name: amqps
-      port: 5671
----
-# The drain of a machine waits until all other pods are ready.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: raftmq
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app: raftmq
----
+{{- $missing := "image.repository is missing; push the image to your registry, and set its name here" }}
+{{- $image := printf "%s:%s" (required $missing .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: raftmq
+  name: {{ .Release.Name | quote }}
+  labels: {{- include "raftmq.labels" . | nindent 4 }}
 spec:
-  serviceName: raftmq
-  replicas: 3
+  serviceName: {{ .Release.Name | quote }}
+  replicas: {{ .Values.replicas }}
   ordinals:
     start: 1
   # A new cluster needs all nodes, so the first one cannot become ready alone.
@@ -73,12 +17,13 @@ spec:
     type: RollingUpdate
   minReadySeconds: 5
   selector:
-    matchLabels:
-      app: raftmq
+    matchLabels: {{- include "raftmq.labels" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        app: raftmq
+      labels: {{- include "raftmq.labels" . | nindent 8 }}
+      annotations:
+        # A node reads its settings only at its start.
+        checksum/settings: {{ include "raftmq.settings" . | sha256sum | quote }}
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
@@ -91,22 +36,38 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
+      {{- if .Values.oneNodePerMachine }}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels:
-                  app: raftmq
+                matchLabels: {{- include "raftmq.labels" . | nindent 18 }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: raftmq
-          image: registry.example.com/raftmq:0.1.0
+          image: {{ quote $image }}
           args: ["serve", "--config", "/etc/raftmq/node.json"]
           env:
             - name: RAFTMQ_NODE_ID
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            {{- with .Values.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - containerPort: 8080
             - containerPort: 5671
@@ -136,32 +97,50 @@ spec:
             preStop:
               sleep:
                 seconds: 5
-          resources:
-            requests:
-              cpu: "1"
-              memory: 1Gi
-            limits:
-              memory: 1Gi
+          resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - name: config
               mountPath: /etc/raftmq
             - name: tls
               mountPath: /tls
+            {{- if .Values.tls.publicSecret }}
+            - name: tls-public
+              mountPath: /tls-public
+            {{- end }}
             - name: data
-              mountPath: /data
+              mountPath: /var/lib/rabbitmq
+            {{- with .Values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: config
           configMap:
-            name: raftmq
+            name: {{ .Release.Name | quote }}
         - name: tls
           secret:
-            secretName: raftmq-tls
+            secretName: {{ .Values.tls.secret | default (printf "%s-tls" .Release.Name) | quote }}
             defaultMode: 0440
+        {{- with .Values.tls.publicSecret }}
+        - name: tls-public
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+            # Without ca.crt, which such secrets often have: its authority could sign a login for any user.
+            items:
+              - { key: tls.crt, path: tls.crt }
+              - { key: tls.key, path: tls.key }
+        {{- end }}
+        {{- with .Values.volumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: ["ReadWriteOnce"]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
         resources:
           requests:
-            storage: 20Gi
+            storage: {{ .Values.storage.size }}

@@ -1,0 +1,10 @@
+# The drain of a machine waits until all other pods are ready.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name | quote }}
+  labels: {{- include "raftmq.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "raftmq.labels" . | nindent 6 }}
