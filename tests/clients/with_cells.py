@@ -56,7 +56,8 @@ def start_haproxy(configuration, *options):
 
 
 def get(cell, path):
-    return json.loads(shell(f'curl -sS --fail -m 20 -u "admin:$(cat secrets/{cell}.password)" https://{cell}.mq.example.com:8080{path}'))
+    password = read(f"secrets/{cell}.password").strip()
+    return json.loads(shell(f'curl -sS --fail -m 20 -u "admin:{password}" https://{cell}.mq.example.com:8080{path}'))
 
 
 def url(vhost):

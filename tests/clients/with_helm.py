@@ -52,7 +52,8 @@ def check_two_cells(first, second):
     selectors = [first["Service", name]["spec"]["selector"] for name in ["cell-a", "cell-a-clients", "orders"]]
     selectors += [first["PodDisruptionBudget", "cell-a"]["spec"]["selector"]["matchLabels"], rule["labelSelector"]["matchLabels"]]
     for selector in selectors:
-        assert selector.items() <= own["metadata"]["labels"].items() and not selector.items() <= other["metadata"]["labels"].items()
+        assert selector.items() <= own["metadata"]["labels"].items(), selector
+        assert not selector.items() <= other["metadata"]["labels"].items(), f"{selector} selects the other cell"
 
 
 def start_pod(objects, node):

@@ -27,7 +27,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "raftmq.check" -}}
 {{- $name := .Release.Name }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]{0,51}$" $name) }}
-  {{- fail (printf "the release name %q is no name for pods; begin with a letter, and use no dot and at most 52 characters" $name) }}
+  {{- fail (printf "release %q cannot name pods; begin with a letter, and use no dot and at most 52 characters" $name) }}
 {{- end }}
 {{- range $key, $advice := dict
   "nodeId" "each pod has its own" "members" "use the value replicas" "join" "use the value join" "tls" "use the value tls"
