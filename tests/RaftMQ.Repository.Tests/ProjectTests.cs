@@ -27,14 +27,14 @@ public sealed partial class ProjectTests
             ["Client", "Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
         ["Cli"] =
             ["Server", "Client", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
-        ["Bench"] = ["Cli", "Transport", "Node", "Replica", "Storage", "Consensus"],
+        ["Bench"] = ["Amqp", "Storage", "Queues", "Consensus"],
 
         // This project only starts the program. With shared code, both sides would have the same encoder bug, and hide it.
         ["Conformance"] = ["Cli"],
     };
 
     /// <summary>These projects reference the program only to get it built. They start the program as a process.</summary>
-    private static readonly string[] StartTheProgram = ["Bench", "Conformance"];
+    private static readonly string[] StartTheProgram = ["Conformance"];
 
     private static readonly string[] Deterministic = ["Consensus", "Queues", "Storage", "Replica", "Simulation", "Playground"];
 

@@ -1,26 +1,14 @@
 using System.CommandLine;
 using RaftMQ.Bench;
-using RaftMQ.Bench.Commands;
+using RaftMQ.Bench.Comparison;
+using RaftMQ.Bench.Flows;
+using RaftMQ.Bench.Micro;
 
-var root = new RootCommand(
-    "Measures RaftMQ on this machine, beside the disk and the HTTP round trip of the same run. Loopback only.")
+var root = new RootCommand("Measures RaftMQ and other AMQP brokers. Needs Linux.")
 {
-    HttpCommand.Build(),
-    QueuesCommand.Build(),
-    AmqpCommand.Build(),
+    FlowCommand.Build(),
     CompareCommand.Build(),
-    StreamsCommand.Build(),
-    NeighboursCommand.Build(),
-    CoreCommand.Build(),
-    LinksCommand.Build(),
-    FailoverCommand.Build(),
-    StartCommand.Build(),
-    MetricsCommand.Build(),
-    BacklogCommand.Build(),
-    SteadyCommand.Build(),
-    RestartCommand.Build(),
-    CatchUpCommand.Build(),
-    EchoCommand.Build(),
+    MicroCommand.Build(),
 };
 
 Interruption.Listen();

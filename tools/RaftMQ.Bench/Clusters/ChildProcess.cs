@@ -1,32 +1,21 @@
+using System.ComponentModel;
 using System.Diagnostics;
-using RaftMQ.Bench.Measures;
 
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>A process that the benchmark started. Its last lines of output are kept for error messages.</summary>
-internal sealed class ChildProcess : IStarted
+/// <summary>A process that the benchmark started. Disposing it is like <c>kill -9</c>.</summary>
+internal sealed class ChildProcess : IDisposable
 {
-    private const int KeptLines = 40;
-    private static readonly TimeSpan OrderlyEnd = TimeSpan.FromSeconds(15);
+    /// <summary>Enough for the list of sockets of a busy machine.</summary>
+    private const int KeptLines = 200_000;
+    private const int ShownLines = 20;
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private readonly Process _process;
     private readonly Queue<string> _lines = [];
-    private readonly Lock _ending = new();
-    private readonly TaskCompletionSource<string> _firstLine = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public ChildProcess(string program, IEnumerable<string> arguments, Dictionary<string, string>? environment = null)
+    private ChildProcess(ProcessStartInfo start)
     {
-        var start = new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach ((string name, string value) in environment ?? [])
-        {
-            start.Environment[name] = value;
-        }
-
         _process = new Process { StartInfo = start };
         _process.OutputDataReceived += (_, output) => Keep(output.Data);
         _process.ErrorDataReceived += (_, output) => Keep(output.Data);
@@ -39,62 +28,56 @@ internal sealed class ChildProcess : IStarted
 
     public bool HasExited => _process.HasExited;
 
-    public bool HasSucceeded => _process is { HasExited: true, ExitCode: 0 };
+    public string LastLines => string.Join('\n', Lines().TakeLast(ShownLines));
 
-    public string LastLines
+    public static ChildProcess Start(string program, string[] arguments, Dictionary<string, string>? environment = null)
     {
-        get
+        var start = new ProcessStartInfo(program, arguments)
         {
-            lock (_lines)
-            {
-                return string.Join('\n', _lines);
-            }
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        foreach ((string name, string value) in environment ?? [])
+        {
+            start.Environment[name] = value;
+        }
+
+        try
+        {
+            return Interruption.Undo(() => new ChildProcess(start));
+        }
+        catch (Win32Exception failure)
+        {
+            throw new BenchFailedException(
+                $"cannot start {program}: {new Win32Exception(failure.NativeErrorCode).Message}; check the path, or install it");
         }
     }
 
-    public string WaitForFirstLine(TimeSpan timeout) =>
-        _firstLine.Task.Wait(timeout)
-            ? _firstLine.Task.Result
-            : throw new BenchFailedException($"the process said nothing within {timeout.TotalSeconds} s");
-
-    /// <returns>Whether the process has exited within the timeout.</returns>
-    public bool WaitForExit(TimeSpan timeout) => _process.WaitForExit(timeout);
-
-    /// <summary>Waits until the process has exited and its output is complete. Returns the last lines.</summary>
-    public string ReadToEnd(TimeSpan timeout) =>
-        _process.WaitForExitAsync().Wait(timeout)
-            ? LastLines
-            : throw new BenchFailedException($"{_process.StartInfo.FileName} has not ended within {timeout.TotalSeconds} s");
-
-    /// <summary>Kills the process, like <c>kill -9</c>.</summary>
-    public void Kill()
+    /// <summary>Waits for the exit. Returns the lines of the output, or null if the exit code is not 0.</summary>
+    public string[]? ReadToEnd()
     {
-        lock (_ending)
+        if (!_process.WaitForExitAsync().Wait(Timeout))
         {
-            _process.Kill();
-            _process.WaitForExit();
+            throw new BenchFailedException($"{_process.StartInfo.FileName} has not ended within {Timeout.TotalSeconds} s");
         }
+
+        return _process.ExitCode == 0 ? Lines() : null;
     }
 
-    /// <summary>Asks the process to exit with SIGTERM. Kills the process if it is still running after a timeout.</summary>
     public void Dispose()
     {
-        // The owner of the process and the Ctrl-C handler may call this method at the same time.
-        lock (_ending)
-        {
-            if (_process.HasExited)
-            {
-                return;
-            }
+        _process.Kill();
 
-            _process.StandardInput.Close();
-            _ = Native.Kill(_process.Id, Native.SigTerm);
-            if (!_process.WaitForExit(OrderlyEnd))
-            {
-                Console.Error.WriteLine($"bench: process {_process.Id} did not end when asked to; it is killed");
-                _process.Kill(entireProcessTree: true);
-                _process.WaitForExit();
-            }
+        // Without a timeout, this call would also wait for children that have inherited the output.
+        _process.WaitForExit(Timeout);
+    }
+
+    private string[] Lines()
+    {
+        lock (_lines)
+        {
+            return [.. _lines];
         }
     }
 
@@ -105,7 +88,6 @@ internal sealed class ChildProcess : IStarted
             return;
         }
 
-        _firstLine.TrySetResult(line);
         lock (_lines)
         {
             _lines.Enqueue(line);

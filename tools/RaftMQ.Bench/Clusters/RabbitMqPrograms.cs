@@ -16,15 +16,6 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
 
     private readonly string _cookie = RandomNumberGenerator.GetHexString(32);
 
-    /// <summary>Throws if the server program does not exist.</summary>
-    public static void RequireServer(string server)
-    {
-        if (!File.Exists(server))
-        {
-            throw new BenchFailedException($"{server} does not exist; name the script of RabbitMQ 4 with --rabbitmq-server");
-        }
-    }
-
     /// <summary>Starts a program from the folder of rabbitmq-server or from the PATH.</summary>
     public ChildProcess Start(string name, string[] arguments, Dictionary<string, string>? variables = null)
     {
@@ -41,7 +32,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
             ["RABBITMQ_ERLANG_COOKIE"] = _cookie,
             ["RABBITMQ_CONF_ENV_FILE"] = Path.Combine(home, "rabbitmq-env.conf"),
         };
-        return Interruption.Undo(() => new ChildProcess(program, arguments, environment));
+        return ChildProcess.Start(program, arguments, environment);
     }
 
     /// <summary>Starts a node that keeps all its files in <paramref name="folder"/>.</summary>

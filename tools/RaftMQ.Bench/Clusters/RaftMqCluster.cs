@@ -1,29 +1,65 @@
+using System.Text.Json.Nodes;
+
 namespace RaftMQ.Bench.Clusters;
 
-/// <summary>Three nodes of RaftMQ that listen for AMQP clients.</summary>
-/// <param name="server">The path of raftmq.dll.</param>
-/// <param name="folder">The folder for the data.</param>
-internal sealed class RaftMqCluster(string server, string folder) : IBrokerCluster
+/// <summary>Three nodes of RaftMQ, with default settings except for the inherited variables.</summary>
+internal sealed class RaftMqCluster : Cluster
 {
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromMinutes(3);
+    private const int HttpPort = 1;
+    private const int PeerPort = 2;
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
-    private readonly NodeSet _nodes = NodeSet.Start(server, IBrokerCluster.NodeCount, folder, hasAmqp: true);
+    private readonly string _server;
 
-    public IReadOnlyList<int> AmqpPorts => _nodes.Cluster.AmqpPorts;
-
-    public IReadOnlyList<int> ProcessIds => [.. _nodes.Nodes.Select(node => node.Pid)];
-
-    public ulong CommitIndex => _nodes.Cluster.Leader().CommitIndex;
-
-    public void Start(int node) => _nodes.Nodes[node].Start();
-
-    public void Kill(int node) => _nodes.Nodes[node].Kill();
-
-    public int WaitForLeader()
+    public RaftMqCluster(string server, string parentFolder)
+        : base(parentFolder)
     {
-        _nodes.WaitUntilAllApplied(CatchUpTimeout);
-        return _nodes.Of(_nodes.Cluster.Leader()).Id - 1;
+        _server = server;
+        foreach (int node in AllNodes)
+        {
+            Start(node);
+        }
+
+        WaitUntil(() => AllListen() && LeaderIfCaughtUp("") is not null, "the nodes of RaftMQ have formed a cluster");
     }
 
-    public void Dispose() => _nodes.Dispose();
+    public override int? Leader => LeaderAmong([.. AllNodes.Select(StateOf)]);
+
+    // A supervised node exits when its standard input closes, so the node never outlives this process.
+    protected override ChildProcess Launch(int node) => ChildProcess.Start(_server, ["serve", "--supervised"], new()
+    {
+        ["RAFTMQ_NODE_ID"] = $"{node + 1}",
+        ["RAFTMQ_MEMBERS"] = string.Join(
+            ',', AllNodes.Select(each => $"{each + 1}=127.0.0.1:{Port(HttpPort, each)}/127.0.0.1:{Port(PeerPort, each)}")),
+        ["RAFTMQ_DATA_FOLDER"] = FolderOf(node),
+        ["RAFTMQ_AMQP_LISTEN"] = AddressOf(node).Authority,
+        ["RAFTMQ_MANAGEMENT_LISTEN"] = "off",
+    });
+
+    protected override int? LeaderIfCaughtUp(string queue)
+    {
+        JsonNode?[] states = [.. AllNodes.Select(StateOf)];
+        return LeaderAmong(states) is { } leader
+            && states.All(state =>
+                $"{state?["phase"]}" == "member" && (ulong)state!["appliedIndex"]! >= (ulong)states[leader]!["commitIndex"]!)
+            ? leader
+            : null;
+    }
+
+    private static int? LeaderAmong(JsonNode?[] states) =>
+        (int?)states.Where(state => $"{state?["role"]}" == "leader").MaxBy(state => (ulong)state!["term"]!)?["node"] - 1;
+
+    /// <returns>Null if the node does not respond.</returns>
+    private JsonNode? StateOf(int node)
+    {
+        try
+        {
+            return JsonNode.Parse(
+                Http.GetStringAsync($"http://127.0.0.1:{Port(HttpPort, node)}/v1/node").GetAwaiter().GetResult());
+        }
+        catch (Exception gone) when (gone is HttpRequestException or TaskCanceledException)
+        {
+            return null;
+        }
+    }
 }

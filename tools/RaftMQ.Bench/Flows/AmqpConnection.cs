@@ -1,0 +1,208 @@
+using System.Buffers;
+using System.Net.Sockets;
+using System.Text;
+using RaftMQ.Amqp.Wire;
+
+namespace RaftMQ.Bench.Flows;
+
+/// <summary>
+/// An AMQP 0-9-1 connection with one channel, on a non-blocking socket. The load shares the cores with the nodes, so it needs a
+/// client without threads, tasks or an allocation for each message.
+/// </summary>
+internal sealed class AmqpConnection : IDisposable
+{
+    public const ushort Channel = 1;
+    public const int MaxFrameBytes = 131_072;
+
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromMinutes(2);
+
+    private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+    private readonly string _name;
+    private readonly byte[] _input = new byte[4 * MaxFrameBytes];
+    private ReadOnlySequence<byte> _unread;
+    private byte[] _output = new byte[4096];
+    private int _sent;
+    private int _written;
+
+    public AmqpConnection(Uri address)
+    {
+        int port = address.Port < 0 ? 5672 : address.Port;
+        _name = $"{address.Host}:{port}";
+        try
+        {
+            _socket.Connect(address.IdnHost, port);
+            _socket.Blocking = false;
+            Open(address);
+        }
+        catch (Exception failure) when (failure is SocketException or BenchFailedException or AmqpException)
+        {
+            _socket.Dispose();
+            throw new BenchFailedException($"cannot connect to {_name}: {failure.Message}");
+        }
+    }
+
+    /// <summary>The product and the version that the broker has announced.</summary>
+    public string Broker { get; private set; } = "";
+
+    public bool HasOutput => _sent < _written;
+
+    public PollEntry PollEntry => new((int)_socket.Handle, (short)(Native.Readable | (HasOutput ? Native.Writable : 0)));
+
+    /// <summary>Declares a durable quorum queue, and returns the number of its ready messages.</summary>
+    public long Declare(string queue, bool isPassive = false)
+    {
+        const byte Passive = 1, Durable = 2;
+        ArgumentReader reply = Call(Channel, AmqpMethod.QueueDeclare, AmqpMethod.QueueDeclareOk, frame =>
+        {
+            frame.Short(0);
+            frame.ShortText(queue);
+            frame.Octet(isPassive ? Passive : Durable);
+            frame.LongBytes("\fx-queue-typeS\0\0\0\u0006quorum"u8);
+        });
+        reply.ShortBytes();
+        return reply.Long();
+    }
+
+    public void Delete(string queue) => Call(Channel, AmqpMethod.QueueDelete, AmqpMethod.QueueDeleteOk, frame =>
+    {
+        frame.Short(0);
+        frame.ShortText(queue);
+        frame.Octet(0);
+    });
+
+    /// <summary>Sends a method and waits for its reply. Other frames are dropped.</summary>
+    public ArgumentReader Call(ushort channel, AmqpMethod method, AmqpMethod reply, Action<FrameWriter> arguments)
+    {
+        Append(FrameWriter.Method(channel, method, arguments).Span);
+        return WaitFor(reply);
+    }
+
+    /// <summary>Copies bytes to the send buffer. The caller may change the returned copy until the next call.</summary>
+    public Span<byte> Append(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length > _output.Length - _written)
+        {
+            int unsent = _written - _sent;
+            byte[] target = unsent + bytes.Length > _output.Length / 2 ? new byte[2 * (unsent + bytes.Length)] : _output;
+            _output.AsSpan(_sent, unsent).CopyTo(target);
+            (_output, _sent, _written) = (target, 0, unsent);
+        }
+
+        Span<byte> copy = _output.AsSpan(_written, bytes.Length);
+        bytes.CopyTo(copy);
+        _written += bytes.Length;
+        return copy;
+    }
+
+    /// <summary>Sends as much as the socket accepts now.</summary>
+    public void Flush()
+    {
+        if (HasOutput)
+        {
+            _sent += _socket.Send(_output.AsSpan(_sent.._written), SocketFlags.None, out SocketError error);
+            RequireOpen(error is SocketError.Success or SocketError.WouldBlock);
+            (_sent, _written) = HasOutput ? (_sent, _written) : (0, 0);
+        }
+    }
+
+    /// <summary>Reads what has arrived. Earlier frames become invalid.</summary>
+    public void Receive()
+    {
+        int kept = (int)_unread.Length;
+        _unread.CopyTo(_input);
+        int count = _socket.Receive(_input.AsSpan(kept), SocketFlags.None, out SocketError error);
+        RequireOpen(count > 0 || error == SocketError.WouldBlock);
+        _unread = new ReadOnlySequence<byte>(_input, 0, kept + count);
+    }
+
+    /// <param name="method"><see cref="AmqpMethod.None"/> unless the frame is a method.</param>
+    public bool TryRead(out Frame frame, out AmqpMethod method)
+    {
+        bool isComplete = Frame.TryRead(ref _unread, MaxFrameBytes, out frame);
+        method = ArgumentReader.MethodOf(frame);
+        if (method is AmqpMethod.ConnectionClose or AmqpMethod.ChannelClose)
+        {
+            ArgumentReader reason = ArgumentsOf(frame);
+            throw new BenchFailedException($"{_name} has closed the connection: {reason.Short()} {reason.ShortText()}");
+        }
+
+        return isComplete;
+    }
+
+    public static ArgumentReader ArgumentsOf(Frame frame) => new(frame.Payload[sizeof(uint)..]);
+
+    /// <summary>Closes the connection in order, so that the broker has got all acknowledgements.</summary>
+    public void Close() => Call(0, AmqpMethod.ConnectionClose, AmqpMethod.ConnectionCloseOk, frame =>
+    {
+        frame.Short(200);
+        frame.ShortText("");
+        frame.Long(0);
+    });
+
+    public void Dispose() => _socket.Dispose();
+
+    /// <summary>Finds a text in an encoded table: its name with a length, the type S, and the text with a length.</summary>
+    private static string TextOf(ReadOnlyMemory<byte> table, string name)
+    {
+        byte[] field = [(byte)name.Length, .. Encoding.UTF8.GetBytes(name), (byte)'S'];
+        int at = table.Span.IndexOf(field);
+        return at < 0 ? "" : Encoding.UTF8.GetString(new ArgumentReader(table[(at + field.Length)..]).LongBytes().Span);
+    }
+
+    private void Open(Uri address)
+    {
+        string[] login = address.UserInfo.Length > 0 ? address.UserInfo.Split(':', 2) : ["guest", "guest"];
+        Append("AMQP\0\0\u0009\u0001"u8);
+        ReadOnlyMemory<byte> start = WaitFor(AmqpMethod.ConnectionStart).Rest;
+        Broker = $"{TextOf(start, "product")} {TextOf(start, "version")}";
+        Call(0, AmqpMethod.ConnectionStartOk, AmqpMethod.ConnectionTune, frame =>
+        {
+            frame.LongBytes([]);
+            frame.ShortText("PLAIN");
+            frame.LongBytes(Encoding.UTF8.GetBytes(string.Concat(login.Select(part => $"\0{Uri.UnescapeDataString(part)}"))));
+            frame.ShortText("en_US");
+        });
+        Append(FrameWriter.Method(0, AmqpMethod.ConnectionTuneOk, frame =>
+        {
+            frame.Short(Channel);
+            frame.Long(MaxFrameBytes);
+            frame.Short(0);
+        }).Span);
+        Call(0, AmqpMethod.ConnectionOpen, AmqpMethod.ConnectionOpenOk, frame =>
+        {
+            frame.ShortText(address.AbsolutePath.Length > 1 ? Uri.UnescapeDataString(address.AbsolutePath[1..]) : "/");
+            frame.Short(0);
+        });
+        Call(Channel, AmqpMethod.ChannelOpen, AmqpMethod.ChannelOpenOk, frame => frame.ShortText(""));
+    }
+
+    private ArgumentReader WaitFor(AmqpMethod reply)
+    {
+        while (true)
+        {
+            while (TryRead(out Frame frame, out AmqpMethod method))
+            {
+                if (method == reply)
+                {
+                    return ArgumentsOf(frame);
+                }
+            }
+
+            Flush();
+            if (!_socket.Poll(ReplyTimeout, HasOutput ? SelectMode.SelectWrite : SelectMode.SelectRead))
+            {
+                throw new BenchFailedException($"{_name} has not sent {reply} within {ReplyTimeout.TotalSeconds} s");
+            }
+
+            Receive();
+        }
+    }
+
+    private void RequireOpen(bool isOpen)
+    {
+        if (!isOpen)
+        {
+            throw new BenchFailedException($"{_name} has closed the connection");
+        }
+    }
+}

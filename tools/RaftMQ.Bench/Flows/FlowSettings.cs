@@ -1,0 +1,52 @@
+namespace RaftMQ.Bench.Flows;
+
+/// <summary>One measurement. The options of the command <c>flow</c> explain the members.</summary>
+internal sealed record FlowSettings(Load Load)
+{
+    public int Queues { get; init; } = 1;
+
+    public TimeSpan WarmUp { get; init; }
+
+    public long Backlog { get; init; }
+
+    public int BacklogSize { get; init; } = Load.Size;
+
+    /// <summary>How many queues are drained. With 0, the backlog has a queue of its own.</summary>
+    public int Drain { get; init; }
+
+    public Fault Fault { get; init; }
+
+    public TimeSpan Rest { get; init; }
+}
+
+/// <summary>The clients of one phase. Publishers stop after the duration or the number of messages, whichever is first.</summary>
+internal sealed record Load
+{
+    public int Publishers { get; init; } = 3;
+
+    public int Consumers { get; init; } = 3;
+
+    public int Size { get; init; } = 1024;
+
+    public int Window { get; init; } = 256;
+
+    public int Prefetch { get; init; } = 256;
+
+    /// <summary>Messages per second of all publishers together; 0 for no limit.</summary>
+    public long Rate { get; init; }
+
+    /// <summary>0 for no limit.</summary>
+    public long MaxLag { get; init; }
+
+    public TimeSpan Duration { get; init; } = TimeSpan.MaxValue;
+
+    public long Messages { get; init; } = long.MaxValue;
+}
+
+internal enum Fault
+{
+    None,
+    KillLeader,
+    FollowerAway,
+    Restart,
+}
