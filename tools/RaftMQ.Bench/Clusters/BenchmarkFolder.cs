@@ -7,6 +7,11 @@ internal sealed class BenchmarkFolder : IDisposable
 
     public BenchmarkFolder(string under)
     {
+        if (!Directory.Exists(under))
+        {
+            throw new BenchFailedException($"{under} is not a folder; create it, or name another one with --data");
+        }
+
         Path = Directory.CreateDirectory(System.IO.Path.Combine(under, $"raftmq-bench-{Guid.NewGuid():n}")).FullName;
     }
 

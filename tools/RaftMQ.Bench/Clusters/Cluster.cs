@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using System.Net.NetworkInformation;
+using System.Net;
+using System.Net.Sockets;
 
 namespace RaftMQ.Bench.Clusters;
 
@@ -85,18 +86,35 @@ internal abstract class Cluster : IDisposable
     /// <param name="kind">0 for AMQP. The broker may use 1 and 2 as it likes.</param>
     protected int Port(int kind, int node) => _firstPort + (kind * AllNodes.Count) + node;
 
-    protected bool AllListen() => !AllNodes.Select(node => Port(0, node)).Except(ListeningPorts()).Any();
-
-    private static IEnumerable<int> ListeningPorts() =>
-        IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(end => end.Port);
+    protected bool AllListen() => AllNodes.All(node => Succeeds(Port(0, node), (socket, end) => socket.Connect(end)));
 
     /// <summary>The ports are below the ephemeral range, so that no client gets the port of a node that restarts.</summary>
     private static int FreePorts()
     {
-        HashSet<int> used = [.. ListeningPorts()];
-        int[] free = [.. Enumerable.Range(18_000, 12_000).Where(first => !used.Overlaps(Enumerable.Range(first, PortCount)))];
-        return free.Length > 0
-            ? free[Random.Shared.Next(free.Length)]
-            : throw new BenchFailedException($"no {PortCount} consecutive ports are free between 18000 and 30000");
+        const int Attempts = 100;
+        for (int attempt = 0; attempt < Attempts; attempt++)
+        {
+            int first = Random.Shared.Next(18_000, 30_000);
+            if (Enumerable.Range(first, PortCount).All(port => Succeeds(port, (socket, end) => socket.Bind(end))))
+            {
+                return first;
+            }
+        }
+
+        throw new BenchFailedException($"no {PortCount} consecutive free ports were found between 18000 and 30000");
+    }
+
+    private static bool Succeeds(int port, Action<Socket, IPEndPoint> action)
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            action(socket, new IPEndPoint(IPAddress.Loopback, port));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
     }
 }

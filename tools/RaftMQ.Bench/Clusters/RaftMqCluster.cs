@@ -7,7 +7,8 @@ internal sealed class RaftMqCluster : Cluster
 {
     private const int HttpPort = 1;
     private const int PeerPort = 2;
-    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
+    private static readonly HttpClient Http =
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
 
     private readonly string _server;
 
