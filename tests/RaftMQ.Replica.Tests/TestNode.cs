@@ -32,6 +32,10 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
 
     public SimulatedDisk Disk { get; private set; } = new((ulong)id);
 
+    /// <summary>The size of the folder without the freed files that wait for reuse. An idle disk deletes these files.</summary>
+    public long NeededDiskBytes => Disk.UsedBytes - (WalOptions.SegmentBytes * (long)Math.Max(
+        0, Disk.List().Count(name => name.EndsWith(".spare", StringComparison.Ordinal)) - WalOptions.SpareSegments - 1));
+
     /// <summary>The size limit of the folder from the next start on; null for the whole disk.</summary>
     public long? DiskBudgetBytes { get; set; }
 

@@ -28,7 +28,7 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
     public EntryPart? Next { get; private set; } = wanted is [var first, ..] ? first : null;
 
     /// <summary>Reads the next wanted parts, up to the first part that belongs to another file.</summary>
-    /// <param name="pointOf">Where the search for an entry begins in this file; null if the entry belongs to another file.</param>
+    /// <param name="pointOf">Where the search for an entry begins; null if the entry belongs to another file.</param>
     /// <param name="isCurrent">False for the record of an entry that was truncated.</param>
     /// <returns>The first part that is missing or damaged, or null.</returns>
     public EntryPart? ReadFrom(

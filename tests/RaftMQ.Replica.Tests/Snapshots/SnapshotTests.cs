@@ -132,7 +132,7 @@ public sealed class SnapshotTests
 
         PopLargeMessages(cluster);
 
-        cluster.Until(() => cluster[1].Disk.UsedBytes < used / 3);
+        cluster.Until(() => cluster[1].NeededDiskBytes < used / 3);
         SnapshotsOf(cluster[1]).Length.ShouldBe(2);
     }
 
@@ -150,7 +150,7 @@ public sealed class SnapshotTests
         cluster.Until(() =>
         {
             node.RestDisk();
-            return node.Disk.UsedBytes < used / 4;
+            return node.NeededDiskBytes < used / 4;
         });
         ShouldRestoreItsState(cluster, node, damaged: [], startsAt: IndexOf(SnapshotsOf(node)[^1]));
     }
@@ -171,7 +171,7 @@ public sealed class SnapshotTests
         (node.SnapshotsAsked - asked).ShouldBeInRange(1, 11, "one per second");
         IndexOf(SnapshotsOf(node)[0]).ShouldBeLessThanOrEqualTo(last.Value, "there was no space for a newer one");
         node.Disk.CapacityBytes = long.MaxValue;
-        cluster.Until(() => node.Disk.UsedBytes < used / 4);
+        cluster.Until(() => node.NeededDiskBytes < used / 4);
     }
 
     /// <summary>Another program uses all free space.</summary>
@@ -188,7 +188,7 @@ public sealed class SnapshotTests
         cluster.Until(() =>
         {
             node.RestDisk();
-            return node.Disk.UsedBytes < used / 4;
+            return node.NeededDiskBytes < used / 4;
         });
         cluster.Until(() => cluster.Do(1, Ask.Publish("others", new byte[1_000])).Outcome == RequestOutcome.Replied);
     }
@@ -220,7 +220,7 @@ public sealed class SnapshotTests
             node.Start();
             cluster.Until(() => cluster.Leader is not null);
             cluster.Pass(50);
-            node.Disk.UsedBytes.ShouldBeLessThan(used / 4, $"killed after {steps} steps");
+            node.NeededDiskBytes.ShouldBeLessThan(used / 4, $"killed after {steps} steps");
         }
     }
 
@@ -240,7 +240,7 @@ public sealed class SnapshotTests
         cluster.Pass((int)(EngineLimits.Default.IdempotencyKeyWindowMs / 10));
         cluster.Do(1, Ask.Publish("orders", "later"u8));
 
-        cluster.Until(() => node.Disk.UsedBytes < used / 4);
+        cluster.Until(() => node.NeededDiskBytes < used / 4);
     }
 
     /// <summary>
@@ -502,7 +502,12 @@ public sealed class SnapshotTests
     {
         var cluster = new TestCluster(
             seed, nodes,
-            options => options with { SnapshotLogBytes = snapshotLogBytes, Raft = options.Raft with { TailBytes = 0 } });
+            options => options with
+            {
+                SnapshotLogBytes = snapshotLogBytes,
+                ShrinkAfterMilliseconds = int.MaxValue,
+                Raft = options.Raft with { TailBytes = 0 },
+            });
         cluster.StartAndElect();
         cluster.Do(1, Ask.Create("orders"));
         if (away is { } node)
