@@ -43,14 +43,15 @@ internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource he
     }
 
     /// <summary>Proposes the entry if this node leads and something is due.</summary>
-    public void Update()
+    /// <param name="isWanted">Whether an entry is wanted although nothing is due.</param>
+    public void Update(bool isWanted = false)
     {
         if (!_mayPropose || !context.LeadsWithFullState)
         {
             return;
         }
 
-        bool isDue = context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
+        bool isDue = isWanted || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
         byte[]? entry = _wasTimeLast || !isDue ? headers.NextEntry() : null;
         entry ??= isDue ? Entry : null;
         if (entry is null)

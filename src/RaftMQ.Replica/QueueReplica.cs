@@ -365,7 +365,7 @@ public sealed class QueueReplica
         // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
         // entries carry the commit index.
         _memory.Update();
-        _timer.Update();
+        _timer.Update(isWanted: _snapshots.WantsEntry);
         _sender.Update();
         _intake.Update();
         _reports.AnnounceCommit();

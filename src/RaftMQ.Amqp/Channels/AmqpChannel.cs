@@ -219,6 +219,7 @@ internal sealed class AmqpChannel
         ReturnAll();
         Settlements.Send();
         await Settlements.Returned;
+        await Settlements.Lingered;
     }
 
     /// <summary>

@@ -43,8 +43,8 @@ internal sealed class PublishMethods : IPublishListener
     private ReadOnlyMemory<byte> _properties;
     private ReadOnlyMemory<byte> _body;
 
-    /// <summary>The buffer for a body in several frames: the beginning of a rented array.</summary>
-    private ArraySegment<byte> _parts = ArraySegment<byte>.Empty;
+    /// <summary>The rented buffer for a body in several frames.</summary>
+    private byte[] _parts = [];
     private int _size;
     private int _received;
     private bool _isMandatory;
@@ -136,15 +136,15 @@ internal sealed class PublishMethods : IPublishListener
         NewMessage message = ToMessage();
         ReleaseProperties();
         (_exchange, _routingKey, _body) = (default, default, default);
-        return _parts.Count == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
+        return _parts.Length == 0 ? PublishAsync(message) : SendPartsAsync(PublishAsync(message));
     }
 
     /// <summary>Releases the memory of large properties, and of a body in several frames.</summary>
     public void Release()
     {
         ReleaseProperties();
-        _channel.Memory.Release(_parts.Count);
-        (_body, _parts) = (default, ArraySegment<byte>.Empty);
+        _channel.Memory.Release(_parts.Length);
+        (_body, _parts) = (default, []);
     }
 
     public ValueTask SelectConfirmsAsync(ReadOnlyMemory<byte> payload)
@@ -266,9 +266,9 @@ internal sealed class PublishMethods : IPublishListener
 
         // The request has its own copy of the body. Drop this buffer, so that only one copy stays in memory while the request
         // waits to be submitted.
-        int bytes = _parts.Count;
-        ByteBuffers.Return(_parts.Array!);
-        _parts = ArraySegment<byte>.Empty;
+        int bytes = _parts.Length;
+        ByteBuffers.Return(_parts);
+        _parts = [];
         await _channel.SendCollectedAsync();
         _channel.Memory.Release(bytes);
     }
@@ -335,15 +335,14 @@ internal sealed class PublishMethods : IPublishListener
             return;
         }
 
-        if (part.Length > _parts.Count - _received)
+        if (part.Length > _parts.Length - _received)
         {
             // Allocate for the bytes that have arrived, not for the size that the header announces.
-            int bytes = Math.Min(_size, Math.Max(_received + part.Length, _parts.Count * 2));
-            _channel.Memory.Reserve(bytes - _parts.Count);
-            byte[] larger = ByteBuffers.Rent(bytes);
+            byte[] larger = ByteBuffers.Rent(Math.Min(_size, Math.Max(_received + part.Length, _parts.Length * 2)));
+            _channel.Memory.Reserve(larger.Length - _parts.Length);
             _parts.AsSpan(0, _received).CopyTo(larger);
-            ByteBuffers.Return(_parts.Array!);
-            _parts = new ArraySegment<byte>(larger, 0, bytes);
+            ByteBuffers.Return(_parts);
+            _parts = larger;
         }
 
         part.Span.CopyTo(_parts.AsSpan(_received));

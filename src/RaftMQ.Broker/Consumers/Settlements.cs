@@ -35,6 +35,9 @@ public sealed class Settlements
     /// </summary>
     public Task Returned { get; private set; } = Task.CompletedTask;
 
+    /// <summary>Completes when the acknowledgements that may still linger are stored.</summary>
+    public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
+
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
     public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
     {

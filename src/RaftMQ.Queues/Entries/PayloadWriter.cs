@@ -12,7 +12,7 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 {
     /// <summary>
     /// The size from which a buffer grows to exactly the needed size, and is handed over instead of copied. The body of a message
-    /// is the last field of its request. So a large message is copied only once.
+    /// is the last field of its request. So a message of up to 2 MiB is copied only once.
     /// </summary>
     private const int LargeBytes = 32 * 1024;
 

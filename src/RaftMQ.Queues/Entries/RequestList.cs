@@ -38,7 +38,7 @@ public sealed class RequestList
             Request.Write(_requests, operation, key: default, epoch);
             _requests.EndSized(start);
         }
-        catch (ArgumentException)
+        catch
         {
             _requests.Truncate(before);
             throw;

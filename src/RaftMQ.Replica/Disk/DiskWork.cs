@@ -79,11 +79,10 @@ public sealed record SnapshotDropped : DiskWork;
 /// written at a time.
 /// </summary>
 /// <param name="FreesSpace">Whether the snapshot is taken to free disk space. If true, all older snapshots are deleted.</param>
-public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork
-{
-    /// <summary>Whether a backup waits for the snapshot. If not, a compaction in progress is finished first.</summary>
-    public bool IsAwaited { get; init; }
-}
+public sealed record SnapshotSave(SnapshotMetadata Metadata, EngineSnapshot State, bool FreesSpace) : DiskWork;
+
+/// <summary>A backup waits for the requested snapshot. So the disk writes it before it continues a compaction.</summary>
+public sealed record SnapshotAwaited : DiskWork;
 
 /// <summary>
 /// Deletes the files of a damaged folder that were set aside. The replica requests the deletion when this server is a voter again

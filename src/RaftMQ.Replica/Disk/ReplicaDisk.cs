@@ -61,10 +61,10 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// After how many ticks without a write the disk frees the space that it kept for speed. Default 200: with ticks of 50 ms,
-    /// ten seconds.
+    /// After how many ticks without a write the disk frees the space that it kept for speed. Default 300: with ticks of 50 ms,
+    /// 15 seconds. So the snapshot after <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
     /// </summary>
-    public int IdleTicks { get; init; } = 200;
+    public int IdleTicks { get; init; } = 300;
 
     private WriteAheadLog Log => _folder.Log;
 
@@ -167,6 +167,9 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
                 break;
             case SnapshotSave save:
                 _early = save;
+                break;
+            case SnapshotAwaited:
+                _upkeep.IsSnapshotUrgent = true;
                 break;
             case SnapshotRead { Request: var load }:
                 results.Add(_transfers.Read(load));

@@ -17,11 +17,17 @@ internal sealed class SnapshotUpkeep
     /// </summary>
     private const int BodiesPerStep = 16_384;
 
+    /// <summary>The ticks between two deletions of files that wait for reuse. See <see cref="DeletionPause"/> for why.</summary>
+    private const int TicksPerTrim = 4;
+
     private readonly ReplicaFolder _folder;
     private readonly List<(LogPosition Snapshot, LiveBodies Live)> _live = [];
     private readonly DeletionPause _pause = new();
     private IEnumerator<Message>? _toList;
-    private bool _isSnapshotUrgent;
+    private long _ticks;
+
+    /// <summary>The value of <see cref="ReleasedUpTo"/> for which a thorough compaction has run, or is running.</summary>
+    private LogIndex _thoroughUpTo;
 
     public SnapshotUpkeep(ReplicaFolder folder)
     {
@@ -45,6 +51,9 @@ internal sealed class SnapshotUpkeep
     /// </summary>
     public int Lists => _live.Count;
 
+    /// <summary>Whether the next snapshot is written before a running compaction continues.</summary>
+    public bool IsSnapshotUrgent { get; set; }
+
     public bool HasWork => IsSaving || _folder.Compaction.IsRunning;
 
     private SnapshotStore Snapshots => _folder.Snapshots;
@@ -52,7 +61,7 @@ internal sealed class SnapshotUpkeep
     public void Begin(SnapshotSave save, int chunkBytes)
     {
         _live.Add((save.Metadata.Last, new LiveBodies()));
-        _isSnapshotUrgent = save.FreesSpace || save.IsAwaited;
+        IsSnapshotUrgent |= save.FreesSpace;
         _toList = save.State.Messages().GetEnumerator();
         Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
     }
@@ -61,11 +70,20 @@ internal sealed class SnapshotUpkeep
     /// <param name="isIdle">Whether the log was not written for a while.</param>
     public void OnTick(bool isIdle)
     {
-        _folder.Log.TrimSpares(isIdle);
-        bool becomesIdle = isIdle && !_folder.Compaction.IsThorough;
-        _folder.Compaction.IsThorough = isIdle;
-        if (becomesIdle)
+        if (++_ticks % TicksPerTrim == 0)
         {
+            _folder.Log.TrimSpares(isIdle);
+        }
+
+        LogCompaction compaction = _folder.Compaction;
+        if (!isIdle || _folder.Log.Space != WalSpace.Ample)
+        {
+            _thoroughUpTo = compaction is { IsThorough: true, IsRunning: true } ? LogIndex.Zero : _thoroughUpTo;
+            compaction.IsThorough = false;
+        }
+        else if (!HasWork && _thoroughUpTo != ReleasedUpTo)
+        {
+            (_thoroughUpTo, compaction.IsThorough) = (ReleasedUpTo, true);
             Compact();
         }
     }
@@ -81,7 +99,7 @@ internal sealed class SnapshotUpkeep
     public long? Step(int stepBytes)
     {
         // Compaction goes first. With a large backlog one snapshot follows the other, so compaction would never get a turn.
-        bool isUrgent = IsSaving && (_isSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
+        bool isUrgent = IsSaving && (IsSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
         if (_folder.Compaction.IsRunning && !isUrgent)
         {
             _folder.Compaction.Step();
@@ -158,6 +176,7 @@ internal sealed class SnapshotUpkeep
             return null;
         }
 
+        IsSnapshotUrgent = false;
         if (savedBytes == 0)
         {
             _live.RemoveAt(_live.Count - 1);

@@ -54,7 +54,7 @@ public readonly record struct QueueRequest
 
     /// <summary>
     /// Whether nobody waits for the request, so that it may wait for the next request of this node. It waits at most
-    /// <see cref="ReplicaOptions.LingerMilliseconds"/>, and no other request overtakes it.
+    /// <see cref="ReplicaOptions.LingerMilliseconds"/>, and keeps its place among the requests of its client.
     /// </summary>
     public bool MayLinger { get; init; }
 

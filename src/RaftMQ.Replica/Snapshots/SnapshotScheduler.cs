@@ -33,13 +33,13 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private const int BacklogShare = 64;
 
     /// <summary>
-    /// The maximum size of the log between two snapshots of a large backlog, as a multiple of
+    /// The usual limit for the log between two snapshots of a large backlog, as a multiple of
     /// <see cref="ReplicaOptions.SnapshotLogBytes"/>. This limits the startup time.
     /// </summary>
     private const int MaxBacklogFactor = 4;
 
     /// <summary>
-    /// The maximum size of the log between two very large snapshots, as a multiple of the snapshot. With a shorter log, the disk
+    /// The limit for the log between two very large snapshots, as a multiple of the snapshot. With a shorter log, the disk
     /// would spend most of its time on snapshots.
     /// </summary>
     private const int LargeSnapshotFactor = 8;
@@ -68,6 +68,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     private const int NearlyEmptyShare = 16;
 
+    /// <summary>More than a single entry takes with its padding. Otherwise <see cref="WantsEntry"/> would never end.</summary>
+    private const int SomePagesBytes = 32 * 1024;
+
     private LogTime _appliedTime;
     private long _loggedBytes;
     private long _lastSnapshotBytes;
@@ -75,6 +78,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     private long _appliedMs = context.NowMs;
     private (SnapshotMark Mark, EngineSnapshot State)? _saving;
     private bool _savingFreesSpace;
+    private bool _isSavingAwaited;
     private SnapshotMark _newest;
 
     /// <summary>The snapshot before the newest; equal to the newest if there is only one snapshot.</summary>
@@ -97,6 +101,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// as much as is free now, or if the snapshot may help a follower with a full disk.
     /// </summary>
     public bool MustFreeSpace => capacity.IsFull || ReclaimableBytes > capacity.FreeBytes / 2 || MayFreeFollower;
+
+    /// <summary>
+    /// Whether an idle single node needs one more log entry, so that it can shrink its folder with a second snapshot. Unlike a
+    /// node of a cluster, it must keep two snapshots, because no other node could replace a damaged one.
+    /// </summary>
+    public bool WantsEntry => IsOnlyVoter && context.Applied == Newest && ShouldShrink;
 
     /// <summary>Whether a follower with a full disk may have space for a snapshot of the current state.</summary>
     private bool MayFreeFollower =>
@@ -145,10 +155,13 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
 
     /// <summary>
     /// Whether the log is idle, and keeps enough consumed messages or padding to be worth a snapshot. Without new entries, no
-    /// other rule would free this space.
+    /// other rule would free this space. A node without a leader waits, and so does a leader whose follower lacks entries.
     /// </summary>
     private bool ShouldShrink => context.NowMs - _appliedMs >= context.Options.ShrinkAfterMilliseconds
-        && _older.HoldsBack(Now) >= Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, StateBytes);
+        && _older.HoldsBack(Now) >= Math.Max(context.Options.SnapshotLogBytes / SmallStateShare, StateBytes + SomePagesBytes)
+        && context.Core.Leader is not null && context.Core.Peers.All(peer => peer.MatchIndex >= context.Applied.Index);
+
+    private bool IsOnlyVoter => context.Core.Membership is { Voters.Count: 1 };
 
     /// <summary>Continues from a snapshot: at a start, or after a snapshot from the leader was installed.</summary>
     public void Restore(RestoredState restored)
@@ -182,6 +195,12 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </param>
     public void Update(bool isWanted, bool isTruncating = false)
     {
+        if (isWanted && _saving is not null && !_isSavingAwaited)
+        {
+            _isSavingAwaited = true;
+            context.Ports.AskDisk(new SnapshotAwaited());
+        }
+
         if (_saving is not null || context.Core.IsInstallingSnapshot || (!isWanted && KeepsLogForFollower()))
         {
             return;
@@ -194,9 +213,9 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         // Wait for payload reads: after a new snapshot, the disk deletes the data that only the oldest snapshot needs.
         if (isDue && isNew && !contents.IsWaitingUpTo(Newest.Index))
         {
-            TakeSnapshot(isWanted);
+            TakeSnapshot();
         }
-        else if (ShouldShrink || _older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
+        else if ((ShouldShrink && !IsOnlyVoter) || _older.HoldsBack(_newest, PaddingShare) >= 2 * MaxHeldBackBytes)
         {
             // Free the space now: many messages were consumed at once, and there may be no further entries that make a snapshot
             // due. The threshold is doubled, because up to MaxHeldBackBytes is normal between two snapshots.
@@ -214,7 +233,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     {
         Invariant.Require(_saving is not null, "only a requested snapshot is saved");
         (SnapshotMark mark, EngineSnapshot state) = _saving.Value;
-        _saving = null;
+        (_saving, _isSavingAwaited) = (null, false);
         state.Dispose();
         if (saved.Bytes == 0)
         {
@@ -239,7 +258,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         context.Core.FollowerNeedsOlderLog && !MustFreeSpace
         && _newest.LogBytesTo(Now, PaddingShare) < SlowFollowerShare * Math.Max(DueBytes, context.Options.SnapshotLogBytes);
 
-    private void TakeSnapshot(bool isWanted)
+    private void TakeSnapshot()
     {
         // A snapshot that frees space replaces all older snapshots, so all data that it does not refer to can be deleted.
         bool freesSpace = MustFreeSpace && !contents.IsWaitingUpTo(context.Applied.Index);
@@ -248,7 +267,7 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
         _savingFreesSpace = freesSpace;
         _noSnapshotBeforeMs = MustFreeSpace ? context.NowMs + FreeingPauseMs : 0;
         var metadata = new SnapshotMetadata(context.Applied, _appliedTime, state.StateHash, Configurations);
-        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace) { IsAwaited = isWanted });
+        context.Ports.AskDisk(new SnapshotSave(metadata, state, freesSpace));
     }
 
     private void DropOlderSnapshot()

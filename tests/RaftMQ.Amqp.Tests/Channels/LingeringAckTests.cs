@@ -4,7 +4,7 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Amqp.Tests.Channels;
 
 /// <summary>
-/// An acknowledgement may wait for the next request, but never delays a delivery. Here it would wait for an hour.
+/// An acknowledgement may wait for the next request, but never stalls a consumer. Here it would wait for an hour.
 /// </summary>
 public sealed class LingeringAckTests : IAsyncLifetime
 {

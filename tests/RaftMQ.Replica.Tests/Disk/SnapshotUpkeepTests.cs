@@ -1,3 +1,5 @@
+using RaftMQ.Replica.Events;
+
 namespace RaftMQ.Replica.Tests.Disk;
 
 /// <summary>The folder of a node stays near the size of its waiting messages.</summary>
@@ -6,12 +8,15 @@ public sealed class SnapshotUpkeepTests
     private const int BodyBytes = 2_500;
 
     /// <summary>Each message has its own page, so segments are more than half full, and are first kept whole.</summary>
-    [Fact]
-    public void An_idle_node_returns_to_its_live_bytes_and_a_fixed_overhead()
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(3, 1)]
+    public void An_idle_node_returns_to_its_live_bytes_and_a_fixed_overhead(int nodes, int keptSnapshots)
     {
         const int Messages = 1_000;
-        var cluster = new TestCluster(seed: 1, nodes: 1, options => options with { SnapshotLogBytes = 400_000 });
-        TestNode node = cluster.StartAndElect();
+        var cluster = new TestCluster(seed: 1, nodes, options => options with { SnapshotLogBytes = 400_000 });
+        cluster.StartAndElect();
+        TestNode node = cluster[1];
         cluster.Do(1, Ask.Create("waiting"));
         cluster.Do(1, Ask.Create("passing"));
         for (int i = 0; i < Messages; i++)
@@ -37,9 +42,32 @@ public sealed class SnapshotUpkeepTests
         int snapshots = node.SnapshotsAsked;
         cluster.Pass(ticks: 2_000);
         node.SnapshotsAsked.ShouldBe(snapshots);
+        node.Disk.List().Count(name => name.EndsWith(".snapshot", StringComparison.Ordinal)).ShouldBe(keptSnapshots);
         node.Kill();
         node.Start();
         cluster.Do(1, Ask.Pop("waiting")).Body().Length.ShouldBe(BodyBytes);
+    }
+
+    [Fact]
+    public void An_idle_leader_keeps_its_log_for_a_follower_that_is_away()
+    {
+        var cluster = new TestCluster(seed: 3, nodes: 3, options => options with { SnapshotLogBytes = 400_000 });
+        TestNode leader = cluster.StartAndElect();
+        cluster.Do(leader.Id, Ask.Create("passing"));
+        for (int i = 0; i < 30; i++)
+        {
+            cluster.Do(leader.Id, Ask.Publish("passing", new byte[15_000]));
+            cluster.Do(leader.Id, Ask.Pop("passing"));
+        }
+
+        TestNode away = cluster.Follower;
+        away.Kill();
+        cluster.Do(leader.Id, Ask.Publish("passing", "missed"u8));
+        cluster.Pass(ticks: 6_000);
+        away.Start();
+        cluster.Until(() => away.Replica.Machine.MessageCount == 1 && away.Replica.IsCaughtUp);
+
+        away.Reports.OfType<SnapshotInstalled>().ShouldBeEmpty();
     }
 
     /// <summary>The disk gets only a few steps for each message, so that one snapshot follows the other.</summary>

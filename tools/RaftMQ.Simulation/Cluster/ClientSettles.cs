@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Simulation.Cluster;
 
@@ -16,11 +17,14 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
         : random.OneOf(
             [SettleOutcome.Fail, SettleOutcome.Release, SettleOutcome.Extend, SettleOutcome.Reject, SettleOutcome.Discard]);
 
-    public static ClientRequest Settle(RandomSource random, SettleOutcome outcome, uint queue, Receipt[] receipts) =>
-        ClientRequest.Of(new Settle(queue, outcome, ReceiptList.Of(receipts))
+    public static ClientRequest Settle(RandomSource random, SettleOutcome outcome, uint queue, Receipt[] receipts)
+    {
+        var settle = new Settle(queue, outcome, ReceiptList.Of(receipts))
         {
             DelayMs = outcome == SettleOutcome.Extend ? random.Between(1, 2_000) : null,
-        });
+        };
+        return new ClientRequest(QueueRequest.Of(settle) with { MayLinger = outcome == SettleOutcome.Accept });
+    }
 
     /// <summary>Returns a planned settle request that is due, or null.</summary>
     public ClientRequest? Next()

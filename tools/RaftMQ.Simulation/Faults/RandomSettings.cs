@@ -72,8 +72,12 @@ internal sealed class RandomSettings
         };
         (SnapshotChunkBytes, SnapshotStepBytes) = (Vary(64 * 1024, 1, 100), Vary(256 * 1024, 1, 300));
         (ScrubStepBytes, ScrubRestTicks) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
-        IdleTicks = _random.Fork(41).OneOf<int>([200, 1, 5]);
-        Replica = Replica with { ShrinkAfterMilliseconds = _random.Fork(42).OneOf<int>([10_000, 10_000, 50, 500]) };
+        IdleTicks = _random.Fork(41).OneOf<int>([300, 1, 5]);
+        Replica = Replica with
+        {
+            ShrinkAfterMilliseconds = _random.Fork(42).OneOf<int>([10_000, 10_000, 50, 500]),
+            LingerMilliseconds = _random.Fork(43).OneOf<int>([20, 0, 100]),
+        };
         AutomaticRepair = _random.Fork(2).Percent(80);
     }
 
