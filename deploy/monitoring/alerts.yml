@@ -97,6 +97,14 @@ groups:
           summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to write its log"
           description: "Check what else uses this disk, or move the data folder to a faster one."
 
+      - alert: RaftMQWorkWaits
+        expr: raftmq_thread_wait_seconds > 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Work waits {{ $value | humanizeDuration }} for the {{ $labels.thread }} thread of {{ $labels.instance }}"
+          description: "The replica thread needs processor time, the others a faster disk. See docs/guides/sizing.md."
+
       - alert: RaftMQParkedMessages
         expr: max by (job) (raftmq_messages{state="parked"}) > 0
         for: 15m

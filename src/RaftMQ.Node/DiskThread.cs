@@ -1,3 +1,4 @@
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Disk;
 
@@ -9,9 +10,10 @@ namespace RaftMQ.Node;
 /// <param name="gauge">Reads the worker's metric for <see cref="Gauge"/>. Runs on the worker's thread.</param>
 /// <param name="onFailure">Is called once if the worker fails. Then the thread ends.</param>
 internal sealed class DiskThread(
-    string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure)
+    string name, IDiskWorker worker, bool isUrgent, Inbox<ReplicaInput> replica, Func<long> gauge, Action<Exception> onFailure,
+    ThreadLoad load)
 {
-    private readonly Inbox<DiskWork> _inbox = new(isUrgent);
+    private readonly Inbox<DiskWork> _inbox = new(isUrgent, load);
     private readonly List<DiskResult> _results = [];
     private readonly BackgroundTimer _timer = new(Environment.TickCount64);
     private DiskThread? _other;

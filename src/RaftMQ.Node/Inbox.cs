@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Node;
 
@@ -8,7 +9,8 @@ namespace RaftMQ.Node;
 /// </summary>
 /// <param name="isUrgent">Whether the owner spins briefly before it sleeps. Meant for threads on which every commit
 /// depends.</param>
-internal sealed class Inbox<T>(bool isUrgent = true)
+/// <param name="load">Measures the owner. An item that does not wake the owner does not count as waiting.</param>
+internal sealed class Inbox<T>(bool isUrgent = true, ThreadLoad? load = null)
 {
     /// <summary>
     /// How often the owner yields before it sleeps, if it has just had work. The next item often comes within microseconds, and
@@ -50,6 +52,11 @@ internal sealed class Inbox<T>(bool isUrgent = true)
         {
             _waiting.Enqueue(item);
             _waitingBytes += bytes;
+            if (wakes)
+            {
+                load?.OnPosted();
+            }
+
             wake = wakes && _ownerSleeps;
             _ownerSleeps &= !wake;
         }
@@ -68,6 +75,7 @@ internal sealed class Inbox<T>(bool isUrgent = true)
     /// <param name="timeoutMs">The longest time to wait in milliseconds; 0 to return at once.</param>
     public void Take(ref Queue<T> taken, int timeoutMs)
     {
+        load?.EndTurn();
         bool spins = isUrgent && timeoutMs > 0 && _shortSleeps == ShortSleepsBeforeSpin;
         for (int i = 0; spins && i < YieldsBeforeSleep && Count == 0; i++)
         {
@@ -81,6 +89,8 @@ internal sealed class Inbox<T>(bool isUrgent = true)
             _shortSleeps = Stopwatch.GetElapsedTime(began) < ShortSleep ? Math.Min(_shortSleeps + 1, ShortSleepsBeforeSpin) : 0;
             TrySwap(ref taken, willSleep: false);
         }
+
+        load?.BeginTurn();
     }
 
     private bool TrySwap(ref Queue<T> taken, bool willSleep)
@@ -96,6 +106,7 @@ internal sealed class Inbox<T>(bool isUrgent = true)
             }
 
             (taken, _waiting) = (_waiting, taken);
+            load?.OnTaken();
             return true;
         }
     }

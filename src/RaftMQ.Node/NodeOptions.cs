@@ -47,6 +47,9 @@ public sealed record NodeOptions
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
 
+    /// <summary>The clock of <see cref="RaftNode.Threads"/>. It has no effect on the work of the node.</summary>
+    public TimeProvider LoadClock { get; init; } = TimeProvider.System;
+
     /// <summary>
     /// The value of <see cref="ReplicaOptions.MemoryBudgetBytes"/> for use in reports; null if there is no limit.
     /// </summary>

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
@@ -39,7 +40,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly IPeerNetwork _network;
     private readonly ILogger _logger;
     private readonly Action<ReplicaEvent> _report;
-    private readonly Inbox<ReplicaInput> _inbox = new();
+    private readonly Inbox<ReplicaInput> _inbox;
+    private readonly ThreadLoads _loads;
     private readonly StatusPublisher _status;
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly BodyBudget _received;
@@ -65,6 +67,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _network = network;
         _logger = logger;
         _report = report;
+        _loads = new ThreadLoads(options.LoadClock);
+        _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
         _received = new BodyBudget(options.MaxReceivedBytes);
         _status = new StatusPublisher(options.Node);
         Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
@@ -72,6 +76,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <summary>Questions to and from other nodes.</summary>
     public PeerInquiries Inquiries { get; }
+
+    /// <summary>The load of the replica thread, the log thread and the disk thread.</summary>
+    public IReadOnlyList<ThreadLoad> Threads => [_loads.Replica, _loads.Log, _loads.Disk];
 
     /// <inheritdoc/>
     public NodeStatus Status => _status.Current;
@@ -87,7 +94,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public void Start(IFileSystem files)
     {
         var folder = new BudgetedFileSystem(files, _options.DiskBudgetBytes ?? long.MaxValue, _options.Wal.ReserveBytes);
-        var supervisor = new ReplicaSupervisor(_options, folder, _network, this, _logger, _report, _inbox, _status, _replies);
+        var supervisor = new ReplicaSupervisor(
+            _options, folder, _network, this, _logger, _report, _inbox, _status, _loads, _replies);
         _isStarted = true;
         new Thread(() => End(supervisor.Run())) { IsBackground = true, Name = "raftmq-replica" }.Start();
     }

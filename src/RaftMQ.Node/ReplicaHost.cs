@@ -45,7 +45,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     /// <param name="replies">The clients that wait for direct replies, by name.</param>
     public ReplicaHost(
         NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, ILogger logger, Action<ReplicaEvent> report,
-        Inbox<ReplicaInput> inbox, StatusPublisher status,
+        Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
     {
         _replies = replies;
@@ -64,10 +64,11 @@ internal sealed class ReplicaHost : IReplicaPorts
         ReportOpened(Stopwatch.GetElapsedTime(started));
 
         var log = new LogWorker(shared, _folder);
-        _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure);
+        _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure, loads.Log);
         int scrubRestTicks = options.ScrubPauseMs / BackgroundTimer.TickMs;
         _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestTicks = scrubRestTicks };
-        _disk = new DiskThread("raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure);
+        _disk = new DiskThread(
+            "raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure, loads.Disk);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);
         var now = new ClockInput(MonotonicMs(), WallMs());
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Replica;
@@ -17,7 +18,7 @@ namespace RaftMQ.Node;
 /// </summary>
 internal sealed class ReplicaSupervisor(
     NodeOptions options, BudgetedFileSystem files, IPeerNetwork network, IPeerEvents peerEvents, ILogger logger,
-    Action<ReplicaEvent> report, Inbox<ReplicaInput> inbox, StatusPublisher status,
+    Action<ReplicaEvent> report, Inbox<ReplicaInput> inbox, StatusPublisher status, ThreadLoads loads,
     IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
 {
     /// <summary>
@@ -91,7 +92,7 @@ internal sealed class ReplicaSupervisor(
         NodeEnd? end;
         try
         {
-            host = new ReplicaHost(_options, files, network, logger, report, inbox, status, replies);
+            host = new ReplicaHost(_options, files, network, logger, report, inbox, status, loads, replies);
             Introduce(host);
             end = host.Run();
             if (end is null)

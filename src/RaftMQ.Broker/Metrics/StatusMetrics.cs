@@ -18,6 +18,7 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         AddNode();
         AddRaft();
         AddResources();
+        AddThreads();
     }
 
     private static Measurement<long> Of(long value, string attribute, string text) =>
@@ -68,6 +69,19 @@ internal sealed class StatusMetrics(NodeMonitor monitor, Meter meter)
         Gauge("process.memory.usage", "By", "Resident memory of the process", () => Environment.WorkingSet);
         meter.CreateObservableCounter(
             "process.cpu.time", () => Environment.CpuUsage.TotalTime.TotalSeconds, "s", "Processor time of the process");
+    }
+
+    private void AddThreads()
+    {
+        meter.CreateObservableCounter(
+            "raftmq.thread.busy", () => SecondsOf(thread => thread.BusyTime), "s",
+            "Time in which a thread has worked, or has waited for the disk");
+        meter.CreateObservableGauge(
+            "raftmq.thread.wait", () => SecondsOf(thread => thread.LongestWait), "s",
+            "The longest time that work has waited until a thread had done it, in the last 15 to 30 seconds");
+
+        IEnumerable<Measurement<double>> SecondsOf(Func<ThreadLoad, TimeSpan> time) => monitor.Threads.Select(thread =>
+            new Measurement<double>(time(thread).TotalSeconds, new KeyValuePair<string, object?>("thread", thread.Name)));
     }
 
     private static IEnumerable<Measurement<long>> RolesOf(Role own) =>

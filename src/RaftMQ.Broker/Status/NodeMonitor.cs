@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
+using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
 
@@ -20,6 +21,9 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>The configured ports, for clients and for other nodes.</summary>
     public IReadOnlyList<OpenPort> Ports { get; set; } = [];
+
+    /// <summary>The dedicated threads of the node.</summary>
+    public IReadOnlyList<ThreadLoad> Threads { get; set; } = [];
 
     /// <summary>How many files the process may have open; null if unknown.</summary>
     public int? MaxOpenFiles { get; set; }

@@ -69,6 +69,7 @@ internal static partial class NodeProcess
         };
         broker.Monitor.CertificateDaysLeft = () => plan.Certificates?.DaysLeft;
         broker.Monitor.Ports = plan.Ports();
+        broker.Monitor.Threads = node.Threads;
         broker.Monitor.MaxOpenFiles = OpenFileLimit.OfProcess();
         var service = new HttpService(broker, connections) { Scheme = plan.Scheme };
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;

@@ -8,13 +8,16 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 {
     public string Description => "a simulated disk";
 
+    /// <summary>Runs before each sync of a file, on the thread that syncs.</summary>
+    public Action? BeforeSync { get; init; }
+
     public long FreeBytes => Locked(() => disk.FreeBytes);
 
     public IReadOnlyList<string> List() => Locked(disk.List);
 
-    public IFile Open(string name) => Locked(() => new LockedFile(disk, disk.Open(name)));
+    public IFile Open(string name) => Locked(() => new LockedFile(disk, disk.Open(name), BeforeSync));
 
-    public IFile Create(string name) => Locked(() => new LockedFile(disk, disk.Create(name)));
+    public IFile Create(string name) => Locked(() => new LockedFile(disk, disk.Create(name), BeforeSync));
 
     public void Rename(string from, string to) => Locked(() => disk.Rename(from, to));
 
@@ -40,7 +43,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
         }
     }
 
-    private sealed class LockedFile(SimulatedDisk disk, IFile file) : IFile
+    private sealed class LockedFile(SimulatedDisk disk, IFile file, Action? beforeSync) : IFile
     {
         public long Length
         {
@@ -79,6 +82,7 @@ public sealed class LockedDisk(SimulatedDisk disk) : IFileSystem
 
         public void SyncData()
         {
+            beforeSync?.Invoke();
             lock (disk)
             {
                 file.SyncData();
