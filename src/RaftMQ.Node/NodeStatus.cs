@@ -157,8 +157,8 @@ public sealed record NodeStatus
     /// <summary>The users, as far as this node has applied the log.</summary>
     public Accounts Accounts { get; init; } = Accounts.Empty;
 
-    /// <summary>All virtual hosts except the default one, as far as this node has applied the log.</summary>
-    public IReadOnlyList<VirtualHostInfo> VirtualHosts { get; init; } = [];
+    /// <summary>All virtual hosts, as far as this node has applied the log.</summary>
+    public VirtualHostList VirtualHosts { get; init; } = VirtualHostList.Empty;
 
     /// <summary>How often the log was synced since the last start.</summary>
     public long LogSyncs { get; init; }

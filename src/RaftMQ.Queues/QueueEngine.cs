@@ -338,7 +338,7 @@ public sealed partial class QueueEngine
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
 
     /// <summary>All virtual hosts, the default one first. The list is immutable, so any thread may read it.</summary>
-    public IReadOnlyList<VirtualHostInfo> VirtualHosts() => _state.VirtualHosts.All;
+    public VirtualHostList VirtualHosts() => _state.VirtualHosts.All;
 
     /// <summary>The virtual host with this name, or null.</summary>
     public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name)?.Info;

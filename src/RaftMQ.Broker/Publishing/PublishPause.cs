@@ -125,14 +125,14 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     public async ValueTask<bool> MayHaveSpaceAsync(long bytes)
     {
         uint host = session.VirtualHost.Id;
-        bool HasSpace(QueueEngine state) => !state.VirtualHosts().Any(each => each.Id == host && !each.IsDeleted)
+        bool HasSpace(QueueEngine state) => state.VirtualHosts().Find(host) is not { IsDeleted: false }
             || (!session.Node.Status.IsClusterFull && session.Node.Status.DiskShare.Allows(state, host, bytes)
                 && state.Check(host, Resource.Messages, 1).Refusal == Refusal.None
                 && state.Check(host, Resource.Bytes, bytes).Refusal == Refusal.None
                 && state.Check(host, Resource.MemoryBytes, MemoryMarginBytes).Refusal == Refusal.None);
 
         ReadResult<(bool HasSpace, uint Epoch)> read = await session.Node.ReadLocalAsync(
-            state => (HasSpace(state), state.VirtualHosts().FirstOrDefault(each => each.Id == host).Epoch),
+            state => (HasSpace(state), state.VirtualHosts().Find(host)?.Epoch ?? 0),
             CancellationToken.None);
         Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
         return read.Value.HasSpace || read.Outcome == RequestOutcome.Stopping;

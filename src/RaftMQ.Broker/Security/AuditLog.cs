@@ -88,8 +88,7 @@ public sealed partial class AuditLog
     }
 
     private string NameOf(uint virtualHost) =>
-        _queues.Status.VirtualHosts.Cast<VirtualHostInfo?>().FirstOrDefault(host => host!.Value.Id == virtualHost)
-            ?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"id {virtualHost}");
+        _queues.Status.VirtualHosts.Find(virtualHost)?.Name.ToString() ?? (virtualHost == 0 ? "/" : $"id {virtualHost}");
 
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {

@@ -158,9 +158,9 @@ public sealed partial class BrokerSession
     private void CheckLogin()
     {
         uint id = VirtualHost.Id;
-        VirtualHostInfo host = Node.Status.VirtualHosts.FirstOrDefault(each => each.Id == id);
-        Pause.Epoch = host.Id == id ? host.Epoch : Pause.Epoch;
-        if (id != 0 && (host.Id != id || host.IsDeleted))
+        VirtualHostInfo? host = Node.Status.VirtualHosts.Find(id);
+        Pause.Epoch = host?.Epoch ?? Pause.Epoch;
+        if (id != 0 && host is not { IsDeleted: false })
         {
             _ = CloseIfVirtualHostIsDeletedAsync();
         }

@@ -76,7 +76,7 @@ public sealed partial class BrokerSession
     {
         var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
         OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
-        while (await ReadAsync(state => state.VirtualHosts().Any(host => host.Id == result.Reply.VirtualHostDeleted.Id)))
+        while (await ReadAsync(state => state.VirtualHosts().Find(result.Reply.VirtualHostDeleted.Id) is not null))
         {
             await Task.Delay(RemovalPollMs, Aborted);
         }

@@ -53,7 +53,7 @@ internal sealed class TimeSteps(
     {
         while (work > 0 && state.Queues.NextWithWork(host) is { } queue)
         {
-            host.ServedLast = queue.Id;
+            state.VirtualHosts.SetServedLast(host, queue.Id);
             work -= assignment.Serve(queue, Math.Min(work, state.Limits.WorkPerTurn));
         }
     }

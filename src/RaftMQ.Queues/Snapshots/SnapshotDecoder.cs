@@ -33,7 +33,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         for (long i = 0; i < hosts; i++)
         {
             (VirtualHostInfo host, uint servedLast) = Next(TopologyRecord.ReadHost);
-            _state.VirtualHosts.Set(host).ServedLast = servedLast;
+            _state.VirtualHosts.SetServedLast(_state.VirtualHosts.Set(host), servedLast);
         }
 
         for (long i = 0; i < policies; i++)

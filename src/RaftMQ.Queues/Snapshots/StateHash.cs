@@ -11,13 +11,18 @@ internal sealed class StateHash(EngineState state)
 {
     private readonly PayloadWriter _writer = new();
 
-    /// <summary>Returns the hash. Only queues that changed since the last call are hashed.</summary>
-    public ulong Update() => OfAllButQueues() + state.Topology.Hash + state.Queues.UpdateHash(Of);
+    /// <summary>
+    /// Returns the hash. A node reads it after each turn, so the time must not grow with the state: the tables keep their sums,
+    /// and only queues that changed since the last call are hashed.
+    /// </summary>
+    public ulong Update() => OfSmallParts() + state.Topology.Hash + state.VirtualHosts.Hash + state.Policies.Hash
+        + state.RequestKeys.Hash + state.Queues.UpdateHash(Of);
 
-    /// <summary>Like <see cref="Update"/>, but hashes all queues again.</summary>
+    /// <summary>Like <see cref="Update"/>, but does not trust the sums that the tables keep.</summary>
     public ulong Compute()
     {
-        ulong hash = OfAllButQueues() + state.Topology.ComputeHash();
+        ulong hash = OfSmallParts() + state.Topology.ComputeHash() + state.VirtualHosts.ComputeHash()
+            + state.Policies.ComputeHash() + state.RequestKeys.ComputeHash();
         foreach (Queue queue in state.Queues.InOrder.Concat(state.Queues.Remains))
         {
             hash += Of(queue);
@@ -26,26 +31,14 @@ internal sealed class StateHash(EngineState state)
         return hash;
     }
 
-    private ulong OfAllButQueues()
+    private ulong OfSmallParts()
     {
         EngineRecord.Of(state).Write(_writer);
-        ulong hash = TakeHash(Identity.Engine) + state.Consumers.Hash + state.RequestKeys.Hash + state.Accounts.Hash;
+        ulong hash = RecordHash.Take(Identity.Engine, _writer) + state.Consumers.Hash + state.Accounts.Hash;
         foreach (RunInfo run in state.Runs.InOrder)
         {
             RunFormat.Write(_writer, run);
-            hash += TakeHash(Identity.Run);
-        }
-
-        foreach (VirtualHostState host in state.VirtualHosts.States)
-        {
-            TopologyRecord.Write(_writer, host.Info, host.ServedLast);
-            hash += TakeHash(Identity.VirtualHost);
-        }
-
-        foreach (Policy policy in state.Policies.InOrder)
-        {
-            policy.Write(_writer);
-            hash += TakeHash(Identity.Policy);
+            hash += RecordHash.Take(Identity.Run, _writer);
         }
 
         return hash;
@@ -54,13 +47,6 @@ internal sealed class StateHash(EngineState state)
     private ulong Of(Queue queue)
     {
         QueueRecord.Of(queue).Write(_writer);
-        return TakeHash(Identity.Queue) + queue.Messages.Hash + queue.Ids.Hash;
-    }
-
-    private ulong TakeHash(int kind)
-    {
-        ulong hash = RecordHash.OfBytes(Identity.Of(kind, 0), _writer.Written.Span);
-        _writer.Clear();
-        return hash;
+        return RecordHash.Take(Identity.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash;
     }
 }

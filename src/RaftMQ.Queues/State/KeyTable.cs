@@ -16,6 +16,9 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
 
     private readonly List<Generation> _generations = [];
 
+    /// <summary>The sum of the hashes of all <see cref="Generation.Owners"/>.</summary>
+    private ulong _hashOfOwners;
+
     /// <summary>The generations, the oldest first.</summary>
     public IReadOnlyList<Generation> Generations => _generations;
 
@@ -27,19 +30,18 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     {
         get
         {
-            ulong hash = 0;
+            ulong hash = _hashOfOwners;
             foreach (Generation generation in _generations)
             {
                 hash += generation.Records.Hash + RecordHash.Of(identity, (ulong)generation.ExpiresMs);
-                foreach ((VirtualHostState host, long keys) in generation.Owners.Values)
-                {
-                    hash += RecordHash.Of(identity, (ulong)generation.ExpiresMs, host.Id, (ulong)keys);
-                }
             }
 
             return hash;
         }
     }
+
+    /// <summary>Like <see cref="Hash"/>, but hashes the counts of the virtual hosts again.</summary>
+    public ulong ComputeHash() => _generations.Aggregate(Hash - _hashOfOwners, (sum, each) => sum + HashOfOwners(each));
 
     /// <summary>Finds the stored record of a key. Returns false if the key is unknown or has expired.</summary>
     public bool TryGet(KeyHash key, long nowMs, out KeyRecord record)
@@ -94,7 +96,10 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     public void Count(VirtualHostState host, long keys)
     {
         SortedList<uint, (VirtualHostState Host, long Keys)> owners = _generations[^1].Owners;
-        long before = owners.GetValueOrDefault(host.Id).Keys;
+        bool isOwner = owners.TryGetValue(host.Id, out (VirtualHostState Host, long Keys) owner);
+        _hashOfOwners -= isOwner ? HashOf(_generations[^1], owner) : 0;
+        long before = owner.Keys;
+        _hashOfOwners += HashOf(_generations[^1], (host, before + keys));
         owners[host.Id] = (host, before + keys);
         host.Count(resource, keys);
         host.Count(Resource.MemoryBytes, (keys * Footprint.Key) + (before == 0 ? Footprint.KeyGeneration : 0));
@@ -119,6 +124,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
                 host.Count(Resource.MemoryBytes, -(keys * Footprint.Key) - Footprint.KeyGeneration);
             }
 
+            _hashOfOwners -= HashOfOwners(_generations[0]);
             _generations[0].Records.Clear();
             _generations.RemoveAt(0);
         }
@@ -126,6 +132,12 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
 
     /// <summary>Forgets all keys.</summary>
     public void Clear() => Drop(long.MaxValue - 1);
+
+    private ulong HashOfOwners(Generation generation) =>
+        generation.Owners.Values.Aggregate(0UL, (sum, owner) => sum + HashOf(generation, owner));
+
+    private ulong HashOf(Generation generation, (VirtualHostState Host, long Keys) owner) =>
+        RecordHash.Of(identity, (ulong)generation.ExpiresMs, owner.Host.Id, (ulong)owner.Keys);
 
     /// <summary>Keys of about the same age.</summary>
     /// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>

@@ -1,3 +1,5 @@
+using RaftMQ.Queues.Entries;
+
 namespace RaftMQ.Queues.State;
 
 /// <summary>The policies and operator policies, in the order in which they are tried.</summary>
@@ -6,6 +8,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     private static readonly Comparer<Policy> Order = Comparer<Policy>.Create(Compare);
 
     private readonly List<Policy> _policies = [];
+    private readonly PayloadWriter _writer = new();
 
     /// <summary>The policies by virtual host, so that a queue scans only the policies of its own host; derived.</summary>
     private readonly Dictionary<uint, Policy[]> _ofHosts = [];
@@ -17,6 +20,9 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
+
+    /// <summary>The sum of the hashes of all policies.</summary>
+    public ulong Hash { get; private set; }
 
     /// <summary>The length of the longest policy name, in bytes.</summary>
     public int MaxNameBytes { get; private set; }
@@ -120,6 +126,15 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         return steps;
     }
 
+    /// <summary>Computes <see cref="Hash"/> from scratch.</summary>
+    public ulong ComputeHash() => _policies.Aggregate(0UL, (sum, policy) => sum + HashOf(policy));
+
+    private ulong HashOf(Policy policy)
+    {
+        policy.Write(_writer);
+        return RecordHash.Take(Identity.Policy, _writer);
+    }
+
     private Policy[] Of(uint virtualHost) => _ofHosts.GetValueOrDefault(virtualHost, []);
 
     private void FindLongestName() => MaxNameBytes = _policies.Max(policy => (int?)policy.Name.Bytes.Length) ?? 0;
@@ -132,6 +147,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
             host.Count(Resource.Policies, sign);
             host.Count(Resource.MemoryBytes, sign * policy.MemoryBytes);
             TextBytes += sign * policy.TextBytes;
+            Hash = sign > 0 ? Hash + HashOf(policy) : Hash - HashOf(policy);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
+using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.State;
 
@@ -11,4 +12,13 @@ internal static class RecordHash
         XxHash3.HashToUInt64(MemoryMarshal.AsBytes(fields), identity);
 
     public static ulong OfBytes(long identity, ReadOnlySpan<byte> bytes) => XxHash3.HashToUInt64(bytes, identity);
+
+    /// <summary>Hashes the record that a writer contains, and clears the writer.</summary>
+    /// <param name="kind">The kind of the record; see <see cref="Identity"/>.</param>
+    public static ulong Take(int kind, PayloadWriter writer)
+    {
+        ulong hash = OfBytes(Identity.Of(kind, 0), writer.Written.Span);
+        writer.Clear();
+        return hash;
+    }
 }

@@ -1,5 +1,7 @@
 using System.Text;
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Pages;
+using RaftMQ.Queues.Snapshots;
 
 namespace RaftMQ.Queues.State;
 
@@ -13,9 +15,7 @@ internal sealed class VirtualHostTable
     private readonly Dictionary<Utf8Text, VirtualHostState> _byName = [];
     private readonly SortedSet<uint> _deleted = [];
     private readonly long[] _used = new long[ResourceRow.All.Count + 1];
-
-    /// <summary>All virtual hosts. The array is copied on write, so that other threads can read the old array.</summary>
-    private VirtualHostInfo[] _all = [];
+    private readonly PayloadWriter _writer = new();
 
     public VirtualHostTable() => Default = Set(new VirtualHostInfo(0, Utf8Text.Of("/")));
 
@@ -27,11 +27,17 @@ internal sealed class VirtualHostTable
     /// <summary>The bytes of all descriptions and tags.</summary>
     public long TextBytes { get; private set; }
 
-    /// <summary>All virtual hosts, sorted by id. The list includes the virtual hosts that are being deleted.</summary>
-    public IReadOnlyList<VirtualHostInfo> All => _all;
+    /// <summary>The sum of the hashes of all virtual hosts.</summary>
+    public ulong Hash { get; private set; }
+
+    /// <summary>
+    /// All virtual hosts, also those that are being deleted. The list is copied on write, so that other threads can read the old
+    /// list.
+    /// </summary>
+    public VirtualHostList All { get; private set; } = VirtualHostList.Empty;
 
     /// <summary>The state of each virtual host in <see cref="All"/>.</summary>
-    public IEnumerable<VirtualHostState> States => _all.Select(info => _byId[info.Id]);
+    public IEnumerable<VirtualHostState> States => All.Select(info => _byId[info.Id]);
 
     /// <summary>The virtual host with the lowest id that is being deleted, or null.</summary>
     public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byId[_deleted.Min];
@@ -62,16 +68,18 @@ internal sealed class VirtualHostTable
         if (_byId.TryGetValue(info.Id, out VirtualHostState? host))
         {
             TextBytes -= TextBytesOf(host.Info);
+            Hash -= HashOf(host);
             host.Info = info;
-            _all = [.. _all.Select(each => each.Id == info.Id ? info : each)];
+            All = new([.. All.Select(each => each.Id == info.Id ? info : each)]);
         }
         else
         {
             host = _byId[info.Id] = _byName[info.Name] = new VirtualHostState(info, _used);
-            _all = [.. _all, info];
+            All = new([.. All, info]);
         }
 
         TextBytes += TextBytesOf(info);
+        Hash += HashOf(host);
         if (info.IsDeleted)
         {
             _deleted.Add(info.Id);
@@ -80,13 +88,31 @@ internal sealed class VirtualHostTable
         return host;
     }
 
+    /// <summary>Changes <see cref="VirtualHostState.ServedLast"/>.</summary>
+    public void SetServedLast(VirtualHostState host, uint queue)
+    {
+        Hash -= HashOf(host);
+        host.ServedLast = queue;
+        Hash += HashOf(host);
+    }
+
+    /// <summary>Computes <see cref="Hash"/> from scratch.</summary>
+    public ulong ComputeHash() => States.Aggregate(0UL, (sum, host) => sum + HashOf(host));
+
     public void Remove(VirtualHostState host)
     {
+        Hash -= HashOf(host);
         TextBytes -= TextBytesOf(host.Info);
         _byId.Remove(host.Id);
         _byName.Remove(host.Info.Name);
         _deleted.Remove(host.Id);
-        _all = [.. _all.Where(each => each.Id != host.Id)];
+        All = new([.. All.Where(each => each.Id != host.Id)]);
+    }
+
+    private ulong HashOf(VirtualHostState host)
+    {
+        TopologyRecord.Write(_writer, host.Info, host.ServedLast);
+        return RecordHash.Take(Identity.VirtualHost, _writer);
     }
 
     private static int TextBytesOf(VirtualHostInfo host) =>
@@ -108,7 +134,10 @@ internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluste
 
     public uint Id { get; } = info.Id;
 
-    /// <summary>The id of the queue that <see cref="Operations.AdvanceTime"/> served last in this virtual host.</summary>
+    /// <summary>
+    /// The id of the queue that <see cref="Operations.AdvanceTime"/> served last in this virtual host. Change it only through
+    /// <see cref="VirtualHostTable.SetServedLast"/>, which updates the hash.
+    /// </summary>
     public uint ServedLast { get; set; }
 
     /// <summary>Not replicated.</summary>
