@@ -34,7 +34,18 @@ public sealed record Overview
 
     /// <summary>Messages per second in the last 5 to 10 seconds; null if the node has no sample to compare with.</summary>
     public required OverviewRates? Rates { get; init; }
+
+    /// <summary>
+    /// The five virtual hosts with the most traffic, and the five with the most messages. The most traffic comes first.
+    /// </summary>
+    public required IReadOnlyList<OverviewVhost> Vhosts { get; init; }
 }
+
+/// <summary>The backlog and the rates of one virtual host.</summary>
+/// <param name="Vhost">The name of the virtual host.</param>
+/// <param name="Totals">The sums over its queues, without deleted queues.</param>
+/// <param name="Rates">Null if the node has no sample to compare with.</param>
+public sealed record OverviewVhost(string Vhost, OverviewTotals Totals, OverviewRates? Rates);
 
 /// <summary>Something that is wrong with the cluster, a node or a queue.</summary>
 /// <param name="Severity">critical or warning.</param>

@@ -106,6 +106,7 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
             Nodes = seesAll ? cluster.Nodes : [],
             Totals = now?.Totals,
             Rates = IsStale ? null : now?.Rates,
+            Vhosts = [.. queues?.Busiest(maySee).Select(host => IsStale ? host with { Rates = null } : host) ?? []],
         };
     }
 

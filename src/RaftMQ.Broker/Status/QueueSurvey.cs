@@ -13,6 +13,9 @@ namespace RaftMQ.Broker.Status;
 internal sealed record QueueSurvey(
     Dictionary<uint, HostSurvey> Hosts, MessageCounts Deleted, LimitUse[] Limits, HistoryView History)
 {
+    /// <summary>Keeps the overview small, because it is sent each second and a cluster may have 1,000 virtual hosts.</summary>
+    private const int MaxBusiest = 5;
+
     /// <summary>
     /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem.
     /// </summary>
@@ -49,6 +52,23 @@ internal sealed record QueueSurvey(
     public Reading Sum(Func<uint, bool>? maySee) => new(
         Visible(maySee).Aggregate(maySee is null ? Deleted : default, (sum, host) => sum.Plus(host.Counts)),
         History.Of(Visible(maySee).Select(host => host.Statistics)));
+
+    /// <summary>The visible virtual hosts with the most traffic or the most messages, the most traffic first.</summary>
+    /// <inheritdoc cref="Visible"/>
+    public IEnumerable<OverviewVhost> Busiest(Func<uint, bool>? maySee)
+    {
+        OverviewVhost[] all =
+        [
+            .. from host in Visible(maySee)
+               let reading = new Reading(host.Counts, History.Of([host.Statistics]))
+               let row = new OverviewVhost(host.Host.Name.ToString(), reading.Totals, reading.Rates)
+               orderby row.Rates?.Published + row.Rates?.Delivered descending, MessagesOf(row) descending, host.Host.Id
+               select row,
+        ];
+        return all.Take(MaxBusiest).Union(all.OrderByDescending(MessagesOf).Take(MaxBusiest));
+
+        static long MessagesOf(OverviewVhost row) => row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Parked;
+    }
 }
 
 /// <summary>The sums of one virtual host, and its queues that need attention.</summary>

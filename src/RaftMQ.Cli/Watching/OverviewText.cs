@@ -26,7 +26,7 @@ internal static class OverviewText
         [
             head, Problems(overview.Problems, isLimited ? "no problems in your virtual hosts" : "no problems"),
             isLimited ? "to see the nodes and their problems, you need the role monitor" : Nodes(overview.Nodes),
-            Messages(overview),
+            Messages(overview), Vhosts(overview.Vhosts),
         ];
         return string.Join("\n\n", parts.Where(part => part.Length > 0));
     }
@@ -70,6 +70,20 @@ internal static class OverviewText
             : $"per second: {Number(overview.Rates?.Published)} published, {Number(overview.Rates?.Delivered)} delivered, "
                 + $"{Number(overview.Rates?.Accepted)} accepted";
         return $"{counts.Text(isTerminal: true)}\n{rates}";
+    }
+
+    private static string Vhosts(IReadOnlyList<OverviewVhost> hosts)
+    {
+        var table = new Table("vhost", "published/s", "delivered/s", "ready", "held", "size");
+        foreach ((string name, OverviewTotals totals, OverviewRates? rates) in hosts)
+        {
+            table.Add(
+                name, Number(rates?.Published), Number(rates?.Delivered), Number(totals.Ready), Number(totals.Held),
+                Size(totals.Bytes));
+        }
+
+        // A single virtual host would only repeat the totals.
+        return hosts.Count > 1 ? table.Text(isTerminal: true) : "";
     }
 
     private static string Number(double? number) => number is null ? Unknown : $"{number:N0}";

@@ -14,7 +14,9 @@ public sealed class TopCommandTests
          "nodes":[{"node":1,"role":"leader","suffrage":"voter","client":"a:1","peer":"a:2","term":3,"lagEntries":0,
                    "diskBytes":2097152,"diskFreeBytes":3221225472,"processBytes":94371840,"connections":4},
                   {"node":2,"role":"unreachable","suffrage":"learner","client":"b:1","peer":"b:2","lagEntries":1200}],
-         "totals":{"queues":3,"consumers":1,"ready":10000,"held":1,"delayed":0,"parked":2,"bytes":2048},"rates":RATES}
+         "totals":{"queues":3,"consumers":1,"ready":10000,"held":1,"delayed":0,"parked":2,"bytes":2048},"rates":RATES,
+         "vhosts":[{"vhost":"sh\u001bop","totals":{"ready":1000,"held":1,"bytes":200},"rates":{"published":1200.4}},
+                   {"vhost":"/","totals":{"ready":9000,"bytes":1848},"rates":null}]}
         """;
 
     [Fact]
@@ -37,6 +39,10 @@ public sealed class TopCommandTests
             queues  consumers  ready   held  delayed  parked  size
             3       1          10,000  1     0        2       2 KiB
             per second: 1,200 published, 0 delivered, 7 accepted
+
+            vhost       published/s  delivered/s  ready  held  size
+            sh\u001Bop  1,200        0            1,000  1     200 B
+            /           -            -            9,000  0     2 KiB
 
             """, ""));
     }
@@ -76,7 +82,8 @@ public sealed class TopCommandTests
     public async Task A_user_without_a_role_is_told_that_problems_of_nodes_are_hidden()
     {
         using FakeApi api = new FakeApi().On("GET /v1/overview", """
-            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"nodes":[],"totals":{},"rates":{}}
+            {"node":1,"cluster":null,"timeMs":0,"term":3,"leader":1,"stale":false,"problems":[],"nodes":[],"totals":{},"rates":{},
+             "vhosts":[]}
             """);
 
         (_, string output, _) = await api.RunAsync("top");

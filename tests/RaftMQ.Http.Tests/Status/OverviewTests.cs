@@ -226,6 +226,29 @@ public sealed class OverviewTests
         (own.Totals!.Queues, own.Totals.Parked, own.Totals.Published).ShouldBe((1, 1, 1));
         own.Problems.ShouldHaveSingleItem().Advice.ShouldEndWith("raftmq queue redrive orders --vhost shop");
         (all.Nodes.Count, all.Totals!.Queues, all.Totals.Parked, all.Totals.Published).ShouldBe((2, 2, 3, 8));
+        own.Vhosts.Select(host => (host.Vhost, host.Totals.Parked)).ShouldBe([("shop", 1)]);
+        all.Vhosts.Select(host => (host.Vhost, host.Totals.Parked)).ShouldBe([("/", 2), ("shop", 1)]);
+    }
+
+    [Fact]
+    public async Task The_virtual_hosts_with_the_most_traffic_come_before_those_with_the_most_messages()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        service.Node.Status = service.Node.Status with { IsCaughtUp = true };
+        for (int i = 1; i <= 7; i++)
+        {
+            await service.Put($"/v1/vhosts/v{i}");
+            await FillAsync(service, "jobs", 100 * i, $"?vhost=v{i}");
+        }
+
+        using IDisposable history = service.Broker.StartHistory(error => Assert.Fail($"{error}"));
+        await Eventually.TrueAsync(async () => (await GetAsync(service)).Rates is not null, () => "there is no sample");
+        await FillAsync(service, "jobs", 5, "?vhost=v1");
+        Overview? overview = null;
+        await Eventually.TrueAsync(async () => (overview = await GetAsync(service)).Totals!.Ready == 2_805, () => "it is old");
+
+        overview!.Vhosts.Select(host => $"{host.Vhost} {host.Totals.Ready} {host.Rates!.Published > 0}")
+            .ShouldBe(["v1 105 True", "v7 700 False", "v6 600 False", "v5 500 False", "v4 400 False", "v3 300 False"]);
     }
 
     private static async Task<Overview> GetAsync(Service service) =>
