@@ -49,7 +49,14 @@ public sealed partial class RaftCore
     /// Call this when the entries up to this index are applied. Applied and durable entries may be evicted from memory when
     /// <see cref="RaftOptions.TailBytes"/> is exceeded.
     /// </summary>
-    public void OnApplied(LogIndex index) => _log.EvictUpTo(LogIndex.Min(index, _durableIndex), _options.TailBytes);
+    /// <param name="index">The last applied entry.</param>
+    /// <param name="now">The current log time. Without it, no entry is evicted for its age.</param>
+    public void OnApplied(LogIndex index, LogTime now = default)
+    {
+        var last = LogIndex.Min(index, _durableIndex);
+        _log.EvictUpTo(last, _options.TailBytes);
+        _log.EvictUpTo(last, RaftOptions.SmallTailBytes, untilMs: now.Milliseconds - RaftOptions.LargeTailMs);
+    }
 
     private void LimitPendingWrites(LogIndex last)
     {

@@ -176,11 +176,11 @@ public sealed class RaftLog
 
     /// <summary>
     /// Evicts the oldest entries from memory until at most <paramref name="keepBytes"/> are in use. Entries after
-    /// <paramref name="index"/> are never evicted.
+    /// <paramref name="index"/> are never evicted, nor entries after the log time <paramref name="untilMs"/>.
     /// </summary>
-    internal void EvictUpTo(LogIndex index, long keepBytes)
+    internal void EvictUpTo(LogIndex index, long keepBytes, long untilMs = long.MaxValue)
     {
-        while (_count > 0 && _bytes > keepBytes && FirstInMemory <= index)
+        while (_count > 0 && _bytes > keepBytes && FirstInMemory <= index && _entries[_head].Time.Milliseconds <= untilMs)
         {
             _bytes -= EntryBytes + _entries[_head].Payload.Length;
             _entries[_head] = default;

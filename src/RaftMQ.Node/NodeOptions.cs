@@ -56,6 +56,12 @@ public sealed record NodeOptions
     public long? MemoryBudgetBytes => Replica.MemoryBudgetBytes == long.MaxValue ? null : Replica.MemoryBudgetBytes;
 
     /// <summary>
+    /// Returns the settings for opening the log. Recovery loads only a small tail: its entries are old, and the open folder keeps
+    /// them in memory until the replica ends.
+    /// </summary>
+    internal WalOptions ForRecovery() => Wal with { TailBytes = Math.Min(Wal.TailBytes, RaftOptions.SmallTailBytes) };
+
+    /// <summary>
     /// Returns the complete settings for a new replica. Adds the members, new random values, and the settings that depend on the
     /// tick length or on the size settings of the log.
     /// </summary>

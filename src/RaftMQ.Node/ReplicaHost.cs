@@ -59,8 +59,8 @@ internal sealed class ReplicaHost : IReplicaPorts
         long started = Stopwatch.GetTimestamp();
         var shared = new SharedFileSystem(files);
         _folder = ReplicaFolder.Open(
-            shared, options.Node, options.Wal, RandomId.Draw, _progress.OnRead, options.Joins, options.Replica.Understands,
-            options.Replica.Heap);
+            shared, options.Node, options.ForRecovery(), RandomId.Draw, _progress.OnRead, options.Joins,
+            options.Replica.Understands, options.Replica.Heap);
         ReportOpened(Stopwatch.GetElapsedTime(started));
 
         var log = new LogWorker(shared, _folder);

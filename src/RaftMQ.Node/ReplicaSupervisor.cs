@@ -127,7 +127,7 @@ internal sealed class ReplicaSupervisor(
 
         string? refusal = !_options.AutomaticRepair ? "repair.automatic is off"
             : _repairs > MaxRepairsInARow ? $"it has been set aside {MaxRepairsInARow} times in a row, so the disk may be faulty"
-            : DamagedFolder.SetAside(files, _options.Node, _options.ForReplica(), _options.Wal, damage.Message);
+            : DamagedFolder.SetAside(files, _options.Node, _options.ForReplica(), _options.ForRecovery(), damage.Message);
         if (refusal is not null)
         {
             throw new StorageDamagedException(

@@ -10,4 +10,12 @@ public sealed class ReplicaOptionsTests
 
         options.ForReplica().Raft.TailBytes.ShouldBe(65_536);
     }
+
+    [Fact]
+    public void A_large_tail_is_not_loaded_at_the_start()
+    {
+        var options = new NodeOptions { Node = default, Members = [], Wal = new() { TailBytes = 512 << 20 } };
+
+        (options.ForRecovery().TailBytes, options.ForReplica().Raft.TailBytes).ShouldBe((8L << 20, 512L << 20));
+    }
 }

@@ -61,7 +61,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
             }
         }
 
-        context.Core.OnApplied(context.Applied.Index);
+        context.Core.OnApplied(context.Applied.Index, context.Clock.Now);
         return HasWork;
     }
 

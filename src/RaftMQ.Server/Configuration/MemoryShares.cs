@@ -1,16 +1,18 @@
+using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Replica;
 using RaftMQ.Replica.Capacity;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>
 /// The defaults of all memory limits. Each default is a share of the available memory, so that together they fit into the memory
-/// of the machine or the container. With 2 GiB or more, the limits have their full values (<c>docs/reference/limits.md</c>,
-/// "Memory").
+/// of the machine or the container. Most limits have their full values with 2 GiB (<c>docs/reference/limits.md</c>, "Memory").
 /// </summary>
 internal static class MemoryShares
 {
@@ -19,7 +21,12 @@ internal static class MemoryShares
 
     private const long Megabyte = 1024 * 1024;
 
-    private const int HighestMaxConnections = 4_096;
+    private const long Gigabyte = 1024 * Megabyte;
+
+    /// <summary>From this number of connections on, more memory first enlarges the buffers of each connection.</summary>
+    private const int UsualConnections = 4_096;
+
+    private const int HighestMaxConnections = 65_536;
 
     /// <summary>
     /// The minimum memory of a connection in bytes. It holds the header of a request, or buffered data in both directions.
@@ -47,13 +54,19 @@ internal static class MemoryShares
     /// <summary>The limits for clients.</summary>
     public static HttpOptions Http { get; } = new()
     {
-        MaxConnections = ConnectionsOf(AvailableBytes),
+        MaxConnections = ConnectionsOf(AvailableBytes, OpenFileLimit.OfProcess()),
         MaxLargeBodyBytes = BodyBytesOf(AvailableBytes),
         MaxLists = (int)Math.Clamp(AvailableBytes / (64 * Megabyte), 2, 16),
     };
 
     /// <summary>The default for the maximum size of a message in a new cluster, in bytes.</summary>
     public static int MessageBytes { get; } = MessageBytesOf(AvailableBytes);
+
+    /// <summary>
+    /// The default limits of a new cluster. The node that creates the cluster writes them into the log, so all nodes apply the
+    /// same limits, whatever their memory.
+    /// </summary>
+    public static EngineLimits Limits { get; } = new() { MaxMessageBytes = MessageBytes, MaxKeys = KeysOf(AvailableBytes) };
 
     /// <summary>The node options with these defaults. The caller must set the node's id and the members.</summary>
     public static NodeOptions Node { get; } = new()
@@ -62,11 +75,12 @@ internal static class MemoryShares
         Members = [],
         MaxRequestBytes = RequestBytes,
         MaxReceivedBytes = ReceivedBytesOf(AvailableBytes),
+        Wal = new WalOptions { TailBytes = TailBytesOf(AvailableBytes) },
         Replica = ReplicaOptions.Default with
         {
             Heap = Heap,
             MemoryBudgetBytes = Heap.DefaultBudgetBytes,
-            Limits = new EngineLimits { MaxMessageBytes = MessageBytes },
+            Limits = Limits,
             Raft = ReplicaOptions.Default.Raft with { MaxUncommittedBytes = RequestBytes },
         },
     };
@@ -83,17 +97,34 @@ internal static class MemoryShares
     public static long QueuedBytes { get; } = RequestBytesOf(AvailableBytes);
 
     /// <summary>
-    /// Returns the maximum number of connections: as many as fit into 1/8 of the memory at <see cref="MinConnectionBytes"/> each,
-    /// from 64 to 4,096.
+    /// Returns the maximum number of connections: as many as fit into 1/8 of the memory with their two buffers, from 64 to
+    /// 65,536. Above 4,096 the number also fits the limit of open files, so that more memory never causes a warning at the start.
     /// </summary>
-    public static int ConnectionsOf(long available) =>
-        (int)Math.Clamp(available / 8 / MinConnectionBytes, 64, HighestMaxConnections);
+    /// <param name="openFiles">The limit of open files; null for none.</param>
+    public static int ConnectionsOf(long available, int? openFiles = null)
+    {
+        int ofFiles = Math.Clamp(OpenFileLimit.RoomOf(openFiles, ports: 2), UsualConnections, HighestMaxConnections);
+        return (int)Math.Clamp(available / 8 / (2 * BufferBytesOf(available)), 64, ofFiles);
+    }
+
+    /// <summary>
+    /// Returns the memory for the newest log entries: 1/32 of the available memory, from 8 to 512 MiB. Uncommitted entries count
+    /// towards it, so up to 2 GiB the tail needs no memory beyond their share.
+    /// </summary>
+    public static long TailBytesOf(long available) => Math.Clamp(available / 32, RaftOptions.SmallTailBytes, 512 * Megabyte);
+
+    /// <summary>
+    /// Returns the maximum number of idempotency keys: two million for each whole GiB, from 4 to 64 million. They take about a
+    /// quarter of the default memory budget. Keys count towards the budget of the smallest voter, so a high limit is safe.
+    /// </summary>
+    public static int KeysOf(long available) => (int)Math.Clamp(
+        available / Gigabyte * 2_000_000, EngineLimits.Default.MaxKeys, EngineLimits.RangeOf(EngineLimit.MaxKeys).Max);
 
     /// <summary>
     /// Returns the buffer size at which 4,096 connections, with a buffer in each direction, fill 1/8 of the memory.
     /// </summary>
     public static int BufferBytesOf(long available) =>
-        (int)Math.Clamp(available / 8 / HighestMaxConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
+        (int)Math.Clamp(available / 8 / UsualConnections / 2, MinConnectionBytes / 2, HttpLimits.MaxBufferBytes);
 
     /// <summary>Returns the memory for pending requests: 1/32 of the available memory, from 8 to 64 MiB.</summary>
     public static long RequestBytesOf(long available) => Math.Clamp(available / 32, MinShareBytes, 64 * Megabyte);

@@ -38,6 +38,10 @@ internal static partial class OpenFileLimit
         return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out int limit) ? limit : null;
     }
 
+    /// <summary>How many client connections each protocol may have within a limit of open files; null for no limit.</summary>
+    public static int RoomOf(int? limit, int ports) =>
+        ((limit ?? int.MaxValue) - ReservedForNode - HttpLimits.ConnectionsAboveMax) / ports;
+
     /// <summary>Lowers the maximum number of client connections to fit the limit of open files, and logs the change.</summary>
     /// <param name="limit">The limit of the process; null for none.</param>
     /// <param name="ports">How many protocols the node serves. Each protocol gets the same number of connections.</param>
@@ -51,7 +55,7 @@ internal static partial class OpenFileLimit
                 $"this process may open {limit} files, but a node needs {MinFiles}; raise the limit ({Advice})");
         }
 
-        int room = ((limit ?? int.MaxValue) - ReservedForNode - HttpLimits.ConnectionsAboveMax) / ports;
+        int room = RoomOf(limit, ports);
         if (options.MaxConnections <= room)
         {
             return options;

@@ -84,8 +84,8 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Information,
-        "the limits in the configuration file differ from those of the cluster, which are in force; raftmq cluster limits "
-        + "shows and changes them")]
+        "the configured or default limits of this node differ from those of the cluster, which are in force; "
+        + "raftmq cluster limits shows and changes them")]
     public static partial void LimitsDiffer(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "members: {Members}")]

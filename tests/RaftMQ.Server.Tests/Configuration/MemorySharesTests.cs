@@ -12,7 +12,8 @@ public sealed class MemorySharesTests
     /// <summary>The memory that a process sees, from a container of 256 MiB upwards.</summary>
     public static TheoryData<long> Machines =>
     [
-        128 * Megabyte, 192 * Megabyte, 256 * Megabyte, 384 * Megabyte, 1024 * Megabyte, 2048 * Megabyte, 64 * 1024 * Megabyte,
+        128 * Megabyte, 192 * Megabyte, 256 * Megabyte, 384 * Megabyte, 1024 * Megabyte, 2048 * Megabyte,
+        8 * 1024 * Megabyte, 64 * 1024 * Megabyte,
     ];
 
     [Theory]
@@ -28,8 +29,10 @@ public sealed class MemorySharesTests
         long popped = MemoryShares.ReceivedBytesOf(available);
 
         // The node's own requests, those of other nodes, those on their way to other nodes, and the uncommitted end of the log
-        // each have the same share.
-        (state + bodies + popped + (4 * requests) + connections + Program).ShouldBeLessThanOrEqualTo(available - (available / 8));
+        // each have the same share. The uncommitted entries count towards the tail.
+        long log = Math.Max(requests, MemoryShares.TailBytesOf(available));
+        (state + bodies + popped + (3 * requests) + log + connections + Program)
+            .ShouldBeLessThanOrEqualTo(available - (available / 8));
     }
 
     [Theory]
@@ -39,8 +42,28 @@ public sealed class MemorySharesTests
     public void AMQP_connections_get_an_eighth_of_the_memory(long availableMegabytes, long megabytes) =>
         MemoryShares.AmqpBytesOf(availableMegabytes * Megabyte).ShouldBe(megabytes * Megabyte);
 
+    [Theory]
+    [InlineData(192, 8, 4_000_000, 1_228)]
+    [InlineData(1_000, 31, 4_000_000, 4_096)]
+    [InlineData(4_096, 128, 8_000_000, 4_096)]
+    [InlineData(8_192, 256, 16_000_000, 8_192)]
+    [InlineData(131_072, 512, 64_000_000, 65_536)]
+    public void The_tail_the_keys_and_the_connections_grow_with_memory(long megabytes, long tail, int keys, int connections)
+    {
+        long available = megabytes * Megabyte;
+
+        (MemoryShares.TailBytesOf(available) / Megabyte, MemoryShares.KeysOf(available), MemoryShares.ConnectionsOf(available))
+            .ShouldBe((tail, keys, connections));
+    }
+
+    [Theory]
+    [InlineData(1_024, 4_096)]
+    [InlineData(65_536, 32_544)]
+    public void More_memory_adds_only_connections_that_fit_the_limit_of_open_files(int openFiles, int connections) =>
+        MemoryShares.ConnectionsOf(64 * 1024 * Megabyte, openFiles).ShouldBe(connections);
+
     [Fact]
-    public void The_limits_reach_their_maximum_with_two_gibibytes_of_memory()
+    public void Most_limits_reach_their_maximum_with_two_gibibytes_of_memory()
     {
         MemoryShares.RequestBytesOf(2048 * Megabyte).ShouldBe(64 * Megabyte);
         MemoryShares.BodyBytesOf(2048 * Megabyte).ShouldBe(128 * Megabyte);

@@ -30,8 +30,13 @@ public sealed class ServeConfigurationLoaderTests
             .ShouldBe(new MemberAddresses(2, new HostPort("127.0.0.1", 8082), new HostPort("127.0.0.1", 7002)));
         configuration.DataFolder.ShouldBe(Path.Combine(file.Folder, "data"));
         configuration.Node.Replica.Limits.ShouldBe(
-            new RaftMQ.Queues.EngineLimits { MaxMessageBytes = MemoryShares.MessageBytes });
-        configuration.Node.Wal.ShouldBe(new Storage.Wal.WalOptions());
+            new RaftMQ.Queues.EngineLimits
+            {
+                MaxMessageBytes = MemoryShares.MessageBytes,
+                MaxKeys = MemoryShares.KeysOf(MemoryShares.AvailableBytes),
+            });
+        configuration.Node.Wal.ShouldBe(
+            new Storage.Wal.WalOptions { TailBytes = MemoryShares.TailBytesOf(MemoryShares.AvailableBytes) });
     }
 
     [Fact]

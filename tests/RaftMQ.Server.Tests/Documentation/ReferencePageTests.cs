@@ -5,6 +5,7 @@ using RaftMQ.Http.Connections;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Documentation;
@@ -72,7 +73,7 @@ public sealed partial class ReferencePageTests
             if (setting is NumberSetting number && setting.Key != "nodeId")
             {
                 row.ShouldContain($" {number.Max}");
-                row.ShouldEndWith($"| {number.Get(new ServeConfiguration())} |");
+                row.ShouldEndWith($"| {DefaultOf(number)} |");
                 (row.Contains($"| {number.Min} to", StringComparison.Ordinal) || row.Contains("| `", StringComparison.Ordinal))
                     .ShouldBeTrue(row);
             }
@@ -163,6 +164,21 @@ public sealed partial class ReferencePageTests
         {
             page.ShouldContain($"`{setting.Key}`");
         }
+    }
+
+    /// <summary>Three defaults grow beyond 2 GiB of memory. The page has their values for 2 GiB.</summary>
+    private static long DefaultOf(NumberSetting setting)
+    {
+        Func<long, long>? ofMemory = setting.Key switch
+        {
+            "wal.tailBytes" => MemoryShares.TailBytesOf,
+            "limits.maxKeys" => bytes => MemoryShares.KeysOf(bytes),
+            "http.maxConnections" => bytes => MemoryShares.ConnectionsOf(bytes, OpenFileLimit.OfProcess()),
+            _ => null,
+        };
+        long here = setting.Get(new ServeConfiguration());
+        here.ShouldBe(ofMemory?.Invoke(MemoryShares.AvailableBytes) ?? here, setting.Key);
+        return ofMemory?.Invoke(2L << 30) ?? here;
     }
 
     private static string[] Page(string name) => File.ReadAllLines(Path.Combine(Root(), "docs", "reference", name));
