@@ -104,12 +104,14 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Call this when a piece other than the last piece is durable.</summary>
-    public void OnSnapshotPieceSaved(SnapshotPiece piece)
+    /// <param name="keptUpTo">The entry up to which this server needs no message bodies from the leader.</param>
+    public void OnSnapshotPieceSaved(SnapshotPiece piece, LogIndex keptUpTo = default)
     {
         Invariant.Require(!piece.IsLast, "the last piece of a snapshot is installed, not saved");
         if (_reception?.IsWriting(piece) == true)
         {
             _reception.OnSaved();
+            _reception.KeptUpTo = keptUpTo;
             RespondForReception(isInstalled: false);
         }
     }
@@ -175,7 +177,7 @@ public sealed partial class RaftCore
 
     private InstallSnapshotResponse ResponseTo(InstallSnapshot request, long nextOffset, bool isInstalled, bool isBusy) =>
         new(_options.Self, request.From, CurrentTerm, request.Snapshot, nextOffset, isInstalled, request.ReadRound,
-            AcceptsPublishes, request.Number, isBusy);
+            AcceptsPublishes, request.Number, isBusy, nextOffset > 0 ? _reception!.KeptUpTo : LogIndex.Zero);
 
     /// <summary>Aborts a stalled transfer, so that the stored pieces can be deleted.</summary>
     private void TickReception()

@@ -140,7 +140,8 @@ public sealed partial class RaftCore
 
         if (peer.Transfer is { WantsPiece: true } transfer)
         {
-            transfer.Loading = new SnapshotLoad(peer.Server, transfer.Snapshot, transfer.Offset, _options.MaxSnapshotPieceBytes);
+            transfer.Loading = new SnapshotLoad(
+                peer.Server, transfer.Snapshot, transfer.Offset, _options.MaxSnapshotPieceBytes, transfer.KeptUpTo);
             _snapshotLoads.Add(transfer.Loading.Value);
         }
 

@@ -27,7 +27,9 @@ public readonly record struct LoadRequest(ServerId For, LogIndex First, LogIndex
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
 /// <param name="Offset">The offset of the piece in the snapshot, in bytes.</param>
 /// <param name="MaxBytes">The maximum size of the piece in bytes.</param>
-public readonly record struct SnapshotLoad(ServerId For, LogPosition Snapshot, long Offset, int MaxBytes);
+/// <param name="KeptUpTo">The follower needs no message bodies up to this entry.</param>
+public readonly record struct SnapshotLoad(
+    ServerId For, LogPosition Snapshot, long Offset, int MaxBytes, LogIndex KeptUpTo = default);
 
 /// <summary>
 /// A received piece of a snapshot that must be written to disk. A piece with offset 0 starts a new transfer: delete the pieces of

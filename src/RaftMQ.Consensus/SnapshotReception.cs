@@ -26,6 +26,9 @@ internal sealed class SnapshotReception
     /// <summary>The number of bytes that are on this server's disk.</summary>
     public long NextOffset { get; private set; }
 
+    /// <summary>The entry up to which this server keeps its own message bodies. Valid if a piece is stored.</summary>
+    public LogIndex KeptUpTo { get; set; }
+
     /// <summary>
     /// Ticks since the last message of this transfer. Time during which the disk writes a piece does not count.
     /// </summary>
@@ -80,7 +83,7 @@ internal sealed class SnapshotReception
     /// <summary>Resets the transfer after a piece could not be stored and all pieces were deleted.</summary>
     public void OnFailed(int pauseTicks)
     {
-        NextOffset = 0;
+        (NextOffset, KeptUpTo) = (0, LogIndex.Zero);
         Writing = null;
         _pauseTicks = pauseTicks;
     }
@@ -93,5 +96,6 @@ internal sealed class SnapshotReception
 
     /// <summary>Creates the response to the latest request of this transfer.</summary>
     public InstallSnapshotResponse Respond(ServerId self, bool isInstalled, bool acceptsPublishes) =>
-        new(self, _leader, Term, _snapshot, NextOffset, isInstalled, _readRound, acceptsPublishes, _latestNumber, IsBusy);
+        new(self, _leader, Term, _snapshot, NextOffset, isInstalled, _readRound, acceptsPublishes, _latestNumber, IsBusy,
+            KeptUpTo);
 }

@@ -23,6 +23,9 @@ public sealed class SnapshotTransfer
     /// <summary>Whether a piece is in flight.</summary>
     public bool IsPieceInFlight { get; private set; }
 
+    /// <summary>The entry up to which the follower keeps its own message bodies.</summary>
+    internal LogIndex KeptUpTo { get; private set; }
+
     /// <summary>Ticks since the start of the transfer.</summary>
     internal int Ticks { get; set; }
 
@@ -65,7 +68,7 @@ public sealed class SnapshotTransfer
         }
 
         StalledTicks = response.NextOffset > Offset ? 0 : StalledTicks;
-        Offset = response.NextOffset;
+        (Offset, KeptUpTo) = (response.NextOffset, response.KeptUpTo);
         IsPieceInFlight = false;
         Loading = null;
         return true;

@@ -316,7 +316,7 @@ public sealed class QueueReplica
                 Core.OnSnapshotGone(gone.Request);
                 break;
             case SnapshotPieceSavedInput saved:
-                Core.OnSnapshotPieceSaved(saved.Piece);
+                Core.OnSnapshotPieceSaved(saved.Piece, saved.KeptUpTo);
                 break;
             case SnapshotPieceFailedInput failed:
                 _relay.OnPieceFailed(failed);

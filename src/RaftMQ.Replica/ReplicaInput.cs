@@ -112,7 +112,8 @@ public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<by
 public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReplicaInput;
 
 /// <summary>The piece of a <see cref="SnapshotPieceWrite"/> is durable.</summary>
-public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece) : ReplicaInput;
+/// <param name="KeptUpTo">The entry up to which this node keeps its own bodies.</param>
+public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece, LogIndex KeptUpTo) : ReplicaInput;
 
 /// <summary>
 /// The piece of a <see cref="SnapshotPieceWrite"/> could not be stored. The earlier pieces of the snapshot were deleted.

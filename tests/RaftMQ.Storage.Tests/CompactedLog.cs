@@ -58,6 +58,10 @@ internal sealed class CompactedLog : IDisposable
     /// <inheritdoc cref="LogCompaction.IsThorough"/>
     public bool IsThorough { get; set; }
 
+    public LogCompaction Compaction => _compaction;
+
+    public BodyStore Bodies => _bodies;
+
     public int LiveCount => _waiting.Count;
 
     public long BodyFileBytes => _bodies.FileBytes;

@@ -56,7 +56,11 @@ public sealed record InstallSnapshot(
 /// When the write completes, a later response has a higher <paramref name="NextOffset"/>, even if the leader has sent no further
 /// piece.
 /// </param>
+/// <param name="KeptUpTo">
+/// The follower keeps its own message bodies up to this committed entry, so later pieces may leave them out
+/// (docs/decisions/0049). Zero until the first piece is stored.
+/// </param>
 public sealed record InstallSnapshotResponse(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long NextOffset, bool IsInstalled, ulong ReadRound,
-    bool AcceptsPublishes, ulong Number = 0, bool IsBusy = false)
+    bool AcceptsPublishes, ulong Number = 0, bool IsBusy = false, LogIndex KeptUpTo = default)
     : Message(From, To, Term);

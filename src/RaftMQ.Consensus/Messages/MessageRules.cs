@@ -45,7 +45,7 @@ public static class MessageRules
         {
             AppendEntries append => Broken(append, understands),
             InstallSnapshot install => Broken(install.Snapshot, install.Term) ?? Broken(install),
-            InstallSnapshotResponse response => Broken(response.Snapshot, response.Term) ?? BrokenOffset(response.NextOffset),
+            InstallSnapshotResponse response => Broken(response.Snapshot, response.Term) ?? Broken(response),
             _ => null,
         };
     }
@@ -58,6 +58,10 @@ public static class MessageRules
     private static string? Broken(InstallSnapshot install) => install.Data.Length <= InstallSnapshot.MaxDataBytes
         ? BrokenOffset(install.Offset)
         : $"a piece of a snapshot has {install.Data.Length} bytes; the limit is {InstallSnapshot.MaxDataBytes}";
+
+    private static string? Broken(InstallSnapshotResponse response) => response.KeptUpTo <= response.Snapshot.Index
+        ? BrokenOffset(response.NextOffset)
+        : $"a snapshot up to entry {response.Snapshot} has no bodies up to entry {response.KeptUpTo}";
 
     private static string? BrokenOffset(long offset) =>
         offset is >= 0 and <= MaxSnapshotBytes ? null : $"{offset} is not a valid offset in a snapshot";

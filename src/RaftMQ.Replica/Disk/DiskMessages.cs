@@ -1,4 +1,5 @@
 using RaftMQ.Storage.Snapshots;
+using RaftMQ.Storage.Transfer;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
@@ -26,7 +27,8 @@ public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 /// worker replies with <see cref="LogReplaced"/>.
 /// </summary>
 /// <param name="Metadata">The snapshot.</param>
-public sealed record LogReplacement(SnapshotMetadata Metadata) : DiskWork;
+/// <param name="Kept">The files that stay.</param>
+public sealed record LogReplacement(SnapshotMetadata Metadata, KeptBodies Kept) : DiskWork;
 
 /// <summary>The reply to <see cref="LogReplacement"/>.</summary>
 /// <param name="Update">The changes to the log; null if the log was not replaced.</param>

@@ -111,7 +111,7 @@ public sealed class LogWorker : IDiskWorker
         try
         {
             LogWrite? state = _waiting.LastOrDefault(write => write.Records.HardState is not null);
-            _log.ReplaceBySnapshot(replacement.Metadata, state?.Records.HardState);
+            _log.ReplaceBySnapshot(replacement.Metadata, state?.Records.HardState, replacement.Kept);
         }
         catch (DiskFullException e)
         {

@@ -299,7 +299,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             }
             else
             {
-                results.Add(new SnapshotPieceSavedInput(piece));
+                results.Add(new SnapshotPieceSavedInput(piece, _transfers.Kept.UpTo));
             }
         }
         catch (Exception e) when (e is FormatException or StorageRefusedException)
@@ -318,7 +318,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         {
             Log.RequireSpares(LogWriter.SparesForSnapshot);
             GiveSpares(results);
-            results.Add(new LogReplacement(_installing!.Value.State.Metadata));
+            results.Add(new LogReplacement(_installing!.Value.State.Metadata, _transfers.Kept));
         }
         catch (DiskFullException e)
         {
@@ -349,6 +349,10 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         Log.OnReplaced(update, state.Metadata);
         _transfers.OnLogReplaced();
         _upkeep.OnLogReplaced(state);
+
+        // Nothing has read the kept files, so check them for damage soon.
+        _scrub.Restart();
+        _scrubRests = 0;
         if (isSaving)
         {
             results.Add(new SnapshotSavedInput(0));

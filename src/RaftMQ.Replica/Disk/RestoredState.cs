@@ -46,7 +46,7 @@ public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadat
 
         RequireRules(state.Metadata, understands);
         LogIndex last = state.Metadata.Last.Index;
-        return state.Live.In(new LogIndex(1), last).SequenceEqual(sink.Bodies.In(new LogIndex(1), last))
+        return state.Live.In(sink.KeptUpTo.Next, last).SequenceEqual(sink.Bodies.In(new LogIndex(1), last))
             ? state
             : throw new FormatException("the message bodies in the snapshot are not those that its state refers to");
     }

@@ -4,6 +4,7 @@ using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Snapshots;
 using RaftMQ.Storage.Transfer;
+using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 
@@ -14,6 +15,13 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
 {
     private readonly Dictionary<ServerId, SnapshotSource> _sources = [];
     private SnapshotSink? _sink;
+
+    /// <summary>The files that stay when the snapshot that is being received is installed.</summary>
+    public KeptBodies Kept
+    {
+        get;
+        private set => (field, folder.Compaction.Boundary) = (value, value.UpTo);
+    } = KeptBodies.None;
 
     /// <summary>Reads the next piece for a follower.</summary>
     public ReplicaInput Read(SnapshotLoad load)
@@ -31,6 +39,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             _sources.Add(load.For, source);
         }
 
+        source.KeptUpTo = load.KeptUpTo;
         return source.TryRead(load.Offset, load.MaxBytes, out ReadOnlyMemory<byte> data, out bool isLast)
             ? new SnapshotLoadedInput(load, data, isLast)
             : new SnapshotGoneInput(load);
@@ -66,7 +75,10 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             if (piece.Offset == 0)
             {
                 _sink?.Dispose();
-                _sink = new SnapshotSink(files, folder.Options, folder.DrawId, RequireVersion);
+
+                // Without any space, no compaction could shrink kept files that have few live bodies (docs/decisions/0009).
+                Kept = folder.Log.Space == WalSpace.Exhausted ? KeptBodies.None : FindKept(piece, piece.Snapshot.Index);
+                _sink = new SnapshotSink(files, folder.Options, folder.DrawId, RequireVersion) { KeptUpTo = Kept.UpTo };
             }
 
             SnapshotSink sink = _sink ?? throw new FormatException("the pieces before this one were deleted");
@@ -84,14 +96,14 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     public void Drop()
     {
         _sink?.Drop();
-        _sink = null;
+        (_sink, Kept) = (null, KeptBodies.None);
     }
 
     /// <summary>Called when the received snapshot has replaced the log.</summary>
     public void OnLogReplaced()
     {
-        SnapshotInstallation.OnLogReplaced(_sink!, folder.Snapshots, folder.Bodies);
-        _sink = null;
+        SnapshotInstallation.OnLogReplaced(_sink!, folder.Snapshots, folder.Bodies, Kept);
+        (_sink, Kept) = (null, KeptBodies.None);
     }
 
     /// <inheritdoc/>
@@ -127,6 +139,13 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             throw new FormatException("the snapshot belongs to another cluster");
         }
 
-        return state;
+        // Find the kept files again, because compaction may have renamed or merged them during the transfer.
+        Kept = FindKept(piece, sink.KeptUpTo);
+        return Kept.UpTo == sink.KeptUpTo && Kept.Covers(state.Live)
+            ? state
+            : throw new FormatException($"the files of this node do not have all message bodies up to entry {sink.KeptUpTo}");
     }
+
+    private KeptBodies FindKept(SnapshotPiece piece, LogIndex limit) =>
+        KeptBodies.Find(folder.Log, folder.Snapshots, folder.Bodies, piece.Snapshot, limit);
 }

@@ -150,6 +150,9 @@ internal sealed class SnapshotUpkeep
         _toList = null;
         _live.Clear();
         _live.Add((state.Metadata.Last, state.Live));
+
+        // The files that the installation has kept may have few or no live bodies.
+        Release();
     }
 
     private void ListBodies()

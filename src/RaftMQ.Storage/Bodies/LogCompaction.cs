@@ -34,6 +34,12 @@ public sealed class LogCompaction(
     /// <summary>The number of body bytes that were copied since startup.</summary>
     public long CopiedBytes { get; private set; }
 
+    /// <summary>
+    /// No merged file spans this entry and the next entry. Set while a snapshot is received, because the installation keeps whole
+    /// files up to this entry.
+    /// </summary>
+    public LogIndex Boundary { get; set; }
+
     /// <summary>Begins a compaction. An unfinished compaction is cancelled.</summary>
     /// <param name="upTo">The last entry of the oldest snapshot.</param>
     /// <param name="live">The bodies that the oldest snapshot needs.</param>
@@ -135,7 +141,7 @@ public sealed class LogCompaction(
             {
                 BodyFile next = bodies.Files[last + 1];
                 long more = live.BytesIn(next.First, next.Last);
-                if (liveBytes + more > sizes.SegmentBytes / 2)
+                if (liveBytes + more > sizes.SegmentBytes / 2 || (first.First <= Boundary && Boundary < next.Last))
                 {
                     break;
                 }

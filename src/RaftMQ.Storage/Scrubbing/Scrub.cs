@@ -59,6 +59,13 @@ public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies
         return false;
     }
 
+    /// <summary>Ends the current pass. The next step begins a new pass with the files that exist then.</summary>
+    public void Restart()
+    {
+        _remaining.Clear();
+        (_current, _isRunning) = (null, false);
+    }
+
     private void Begin()
     {
         _isRunning = true;

@@ -35,8 +35,9 @@ public sealed class SnapshotStore : IDisposable
     private int NewestKept => IsAlone ? 1 : Kept;
 
     /// <summary>
-    /// Whether only the newest snapshot is kept, because disk space is short. The flag applies until the next snapshot is
-    /// written. The caller also sets this flag at startup if the log alone can no longer restore the state.
+    /// Whether only the newest snapshot is kept, because disk space is short or the snapshot is from another node. The flag
+    /// applies until the next snapshot is written. The caller also sets this flag at startup if the log alone can no longer
+    /// restore the state.
     /// </summary>
     public bool IsAlone { get; set; }
 
@@ -116,7 +117,7 @@ public sealed class SnapshotStore : IDisposable
             Cancel();
         }
 
-        IsAlone = false;
+        IsAlone = true;
         _complete.Clear();
         _complete.Add((SnapshotName.Of(metadata.Last.Index.Value), metadata));
     }

@@ -11,8 +11,8 @@ namespace RaftMQ.Storage.Transfer;
 /// <summary>
 /// Replaces the log, the snapshots and the bodies with a snapshot from another node (§7). The new files first have temporary
 /// names. The installation is committed by creating a marker file with one atomic rename. The marker contains the sequence number
-/// of the first segment of the new log. Then the old files are deleted and the new files are renamed. After a crash, the next
-/// start finishes these steps.
+/// of the first segment of the new log, and the old files that stay (<see cref="KeptBodies"/>). Then the other old files are
+/// deleted and the new files are renamed. After a crash, the next start finishes these steps.
 /// </summary>
 internal static class InstallFiles
 {
@@ -31,7 +31,13 @@ internal static class InstallFiles
     private const string UnfinishedMark = "install.mark.tmp";
     /// <summary>The prefix of all file names of an installation, except the marker.</summary>
     public const string Prefix = "install.";
-    private const int MarkBytes = 28;
+
+    /// <summary>The size of the marker without the kept segments and the checksum.</summary>
+    private const int MarkHeadBytes = 32;
+    private const int KeptSegmentBytes = 24;
+
+    /// <summary>Enough for the segments of a log of 10 TB. A longer marker is damaged.</summary>
+    private const int MaxMarkBytes = 16 * 1024 * 1024;
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQIN"u8;
 
@@ -42,13 +48,24 @@ internal static class InstallFiles
     /// <param name="firstSegment">The segment with which the new log begins.</param>
     /// <param name="snapshot">The last entry of the snapshot, after which the new log begins.</param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
-    public static void PrepareMark(IFileSystem files, ulong firstSegment, LogIndex snapshot)
+    public static void PrepareMark(IFileSystem files, ulong firstSegment, LogIndex snapshot, KeptBodies kept)
     {
-        byte[] bytes = new byte[MarkBytes];
+        int end = MarkHeadBytes + (kept.Segments.Count * KeptSegmentBytes);
+        byte[] bytes = new byte[end + sizeof(uint)];
+        Invariant.Require(bytes.Length <= MaxMarkBytes, "the marker of an installation can be read again");
         Magic.CopyTo(bytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(8), firstSegment);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(16), snapshot.Value);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(24), Crc32C.Compute(0, bytes.AsSpan(0, 24)));
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(24), kept.UpTo.Value);
+        for (int i = 0; i < kept.Segments.Count; i++)
+        {
+            Span<byte> field = bytes.AsSpan(MarkHeadBytes + (i * KeptSegmentBytes));
+            BinaryPrimitives.WriteUInt64LittleEndian(field, kept.Segments[i].Header.Sequence);
+            BinaryPrimitives.WriteUInt64LittleEndian(field[8..], kept.Segments[i].First.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(field[16..], kept.Segments[i].Last.Value);
+        }
+
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(end), Crc32C.Compute(0, bytes.AsSpan(0, end)));
         using (IFile file = files.Create(UnfinishedMark))
         {
             file.Write(0, bytes);
@@ -102,16 +119,16 @@ internal static class InstallFiles
     }
 
     /// <summary>
-    /// Completes the installation in this order: renames the new segment, deletes the old snapshots and body files, deletes the
-    /// old segments, renames the other new files, and deletes the marker. This order makes the method safe to repeat after a
-    /// crash. If an old segment still exists, all snapshots and body files with final names are old. If no old segment exists,
-    /// all those files are new.
+    /// Completes the installation in this order: renames the new segment, deletes the old snapshots and body files, deletes or
+    /// renames the old segments, renames the other new files, and deletes the marker. This order makes the method safe to repeat
+    /// after a crash. Kept body files are never deleted. If an old segment still exists, all other snapshots and body files with
+    /// final names are old. If no old segment exists, all those files are new.
     /// </summary>
     public static void Finish(IFileSystem files)
     {
         // If the process exited right after it renamed the marker, the marker may not be durable yet.
         files.SyncFolder();
-        (ulong firstSegment, LogIndex snapshot) = ReadMark(files);
+        (ulong firstSegment, LogIndex snapshot, LogIndex keptUpTo, Dictionary<string, string> newNames) = ReadMark(files);
         if (files.List().Contains(Segment))
         {
             files.Rename(Segment, SegmentName.Of(firstSegment));
@@ -120,8 +137,13 @@ internal static class InstallFiles
         string[] oldSegments = [.. files.List().Where(name => SegmentName.SequenceOf(name) < firstSegment)];
         if (oldSegments.Length > 0)
         {
-            RemoveDurably(files, files.List().Where(name => SnapshotName.IsSnapshot(name) || BodyFileName.IsBodyFile(name)));
-            RemoveDurably(files, oldSegments);
+            RemoveDurably(files, files.List().Where(name => SnapshotName.IsSnapshot(name) || HasBodiesAfter(name, keptUpTo)));
+            foreach (string name in oldSegments.Where(newNames.ContainsKey))
+            {
+                files.Rename(name, newNames[name]);
+            }
+
+            RemoveDurably(files, oldSegments.Where(name => !newNames.ContainsKey(name)));
         }
 
         foreach (string name in files.List())
@@ -142,6 +164,9 @@ internal static class InstallFiles
         RemoveAll(files);
     }
 
+    private static bool HasBodiesAfter(string name, LogIndex index) =>
+        BodyFileName.TryRead(name, out _, out LogIndex last) && last > index;
+
     private static void RemoveDurably(IFileSystem files, IEnumerable<string> names)
     {
         foreach (string name in names)
@@ -152,17 +177,32 @@ internal static class InstallFiles
         files.SyncFolder();
     }
 
-    private static (ulong FirstSegment, LogIndex Snapshot) ReadMark(IFileSystem files)
+    private static Marker ReadMark(IFileSystem files)
     {
-        byte[] bytes = new byte[MarkBytes];
         using IFile file = files.Open(Mark);
-        bool isWhole = file.Read(0, bytes) == MarkBytes && bytes.AsSpan().StartsWith(Magic)
-            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(24)) == Crc32C.Compute(0, bytes.AsSpan(0, 24));
-        return isWhole
-            ? (BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(8)),
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(16))))
-            : throw new StorageDamagedException(
+        byte[] bytes = new byte[Math.Min(file.Length, MaxMarkBytes)];
+        int end = file.Read(0, bytes) - sizeof(uint);
+        bool isWhole = end >= MarkHeadBytes && (end - MarkHeadBytes) % KeptSegmentBytes == 0 && bytes.AsSpan().StartsWith(Magic)
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(end)) == Crc32C.Compute(0, bytes.AsSpan(0, end));
+        if (!isWhole)
+        {
+            throw new StorageDamagedException(
                 $"{Mark} in {files.Description} is damaged: a snapshot was being installed, "
                 + "and it is unknown which files are the new ones");
+        }
+
+        var newNames = new Dictionary<string, string>(StringComparer.Ordinal);
+        for (int at = MarkHeadBytes; at < end; at += KeptSegmentBytes)
+        {
+            newNames[SegmentName.Of(Field(at))] = BodyFileName.Of(new LogIndex(Field(at + 8)), new LogIndex(Field(at + 16)));
+        }
+
+        return new Marker(Field(8), new LogIndex(Field(16)), new LogIndex(Field(24)), newNames);
+
+        ulong Field(int offset) => BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(offset));
     }
+
+    /// <param name="NewNames">For each kept segment, its name as a body file.</param>
+    private readonly record struct Marker(
+        ulong FirstSegment, LogIndex Snapshot, LogIndex KeptUpTo, Dictionary<string, string> NewNames);
 }

@@ -16,8 +16,12 @@ public static class SnapshotFrames
     /// <param name="chunks">The chunks of the serialised state.</param>
     /// <param name="live">The bodies that the snapshot needs. They must exist until the last frame has been requested.</param>
     /// <param name="read">Reads the bodies.</param>
+    /// <param name="keptUpTo">
+    /// Returns the entry up to which the receiver needs no bodies. The value may rise between two frames. Null to send all bodies.
+    /// </param>
     public static IEnumerable<byte[]> Of(
-        SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, LiveBodies live, PartReader read)
+        SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, LiveBodies live, PartReader read,
+        Func<LogIndex>? keptUpTo = null)
     {
         uint crc = 0;
         yield return TransferFrame.Of(FrameType.Header, SnapshotHeader.Write(metadata, out _), ref crc);
@@ -28,7 +32,7 @@ public static class SnapshotFrames
 
         long count = 0;
         foreach ((EntryPart part, ReadOnlyMemory<byte> bytes)
-            in live.Read(new LogIndex(1), metadata.Last.Index, BytesPerRead, read).SelectMany(step => step))
+            in Bodies(live, metadata.Last.Index, read, keptUpTo ?? (() => LogIndex.Zero)))
         {
             yield return TransferFrame.Of(part, bytes.Span, ref crc);
             count++;
@@ -37,5 +41,27 @@ public static class SnapshotFrames
         byte[] total = new byte[8];
         BinaryPrimitives.WriteInt64LittleEndian(total, count);
         yield return TransferFrame.Of(FrameType.End, total, ref crc);
+    }
+
+    private static IEnumerable<(EntryPart Part, ReadOnlyMemory<byte> Bytes)> Bodies(
+        LiveBodies live, LogIndex last, PartReader read, Func<LogIndex> keptUpTo)
+    {
+        bool skips = true;
+        while (skips)
+        {
+            skips = false;
+            foreach ((EntryPart part, ReadOnlyMemory<byte> bytes)
+                in live.Read(keptUpTo().Next, last, BytesPerRead, read).SelectMany(step => step))
+            {
+                // Begin a new read after the kept bodies, so that these bodies are not even read from the disk.
+                skips = part.Entry <= keptUpTo();
+                if (skips)
+                {
+                    break;
+                }
+
+                yield return (part, bytes);
+            }
+        }
     }
 }

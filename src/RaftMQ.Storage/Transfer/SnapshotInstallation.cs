@@ -21,28 +21,33 @@ public static class SnapshotInstallation
     /// <param name="sink">The received snapshot, which must be complete.</param>
     /// <param name="log">The log. Afterwards the log is empty and continues after the snapshot.</param>
     /// <param name="snapshots">Afterwards contains only the received snapshot.</param>
-    /// <param name="bodies">Afterwards contains only the received body files.</param>
+    /// <param name="bodies">Afterwards contains only the kept and the received body files.</param>
+    /// <param name="kept">The files that stay; null for none.</param>
     /// <param name="hardState">
     /// A term and vote that could not be saved earlier because the disk was full. Null to keep the log's term and vote.
     /// </param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static void Run(
-        SnapshotSink sink, WriteAheadLog log, SnapshotStore snapshots, BodyStore bodies, HardState? hardState = null)
+        SnapshotSink sink, WriteAheadLog log, SnapshotStore snapshots, BodyStore bodies, KeptBodies? kept = null,
+        HardState? hardState = null)
     {
         Invariant.Require(sink.IsComplete, "only a complete snapshot is installed");
-        log.ReplaceBySnapshot(sink.Metadata!, hardState);
-        OnLogReplaced(sink, snapshots, bodies);
+        kept ??= KeptBodies.None;
+        log.ReplaceBySnapshot(sink.Metadata!, hardState, kept);
+        OnLogReplaced(sink, snapshots, bodies, kept);
     }
 
     /// <summary>Switches both stores to the received files. Call this after <see cref="LogWriter.ReplaceBySnapshot"/>.</summary>
     /// <param name="sink">The received snapshot.</param>
     /// <param name="snapshots">Afterwards contains only the received snapshot.</param>
-    /// <param name="bodies">Afterwards contains only the received body files.</param>
+    /// <param name="bodies">Afterwards contains only the kept and the received body files.</param>
+    /// <param name="kept">The files that have stayed.</param>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    public static void OnLogReplaced(SnapshotSink sink, SnapshotStore snapshots, BodyStore bodies)
+    public static void OnLogReplaced(SnapshotSink sink, SnapshotStore snapshots, BodyStore bodies, KeptBodies kept)
     {
+        Invariant.Require(kept.UpTo == sink.KeptUpTo, "the received bodies begin where the kept bodies end");
         snapshots.ReplaceAll(sink.Metadata!);
-        bodies.ReplaceAll(sink.BodyFiles);
+        bodies.ReplaceAll([.. kept.Ranges, .. sink.BodyFiles]);
     }
 }

@@ -23,7 +23,7 @@ public sealed class SnapshotSink : IDisposable
     private SnapshotMetadata? _metadata;
     private SnapshotFileWriter? _state;
     private BodyFileWriter? _bodies;
-    private LogIndex _firstBody = new(1);
+    private long _partCount;
     private EntryPart _lastBody;
     private long _bodyBytes;
 
@@ -46,7 +46,12 @@ public sealed class SnapshotSink : IDisposable
     /// <summary>Whether the snapshot is complete, valid and durable.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The parts of entries whose bodies were received.</summary>
+    /// <summary>
+    /// This node keeps its own bodies up to this entry (<see cref="KeptBodies"/>). Received bodies up to the entry are dropped.
+    /// </summary>
+    public LogIndex KeptUpTo { get; init; }
+
+    /// <summary>The parts of entries whose bodies were stored.</summary>
     public LiveBodies Bodies { get; } = new();
 
     /// <summary>The metadata of the snapshot. Null until the first frame has arrived.</summary>
@@ -132,7 +137,7 @@ public sealed class SnapshotSink : IDisposable
                 FinishState();
                 FinishBodies();
                 Require(
-                    payload.Length == 8 && BinaryPrimitives.ReadInt64LittleEndian(payload) == Bodies.Count,
+                    payload.Length == 8 && BinaryPrimitives.ReadInt64LittleEndian(payload) == _partCount,
                     "message bodies are missing");
                 _files.SyncFolder();
                 IsComplete = true;
@@ -162,6 +167,13 @@ public sealed class SnapshotSink : IDisposable
         Require(
             follows && part.IsPossible && part.Entry <= _metadata!.Last.Index,
             "its message bodies are in the wrong order");
+        _partCount++;
+        if (part.Entry <= KeptUpTo)
+        {
+            _lastBody = part;
+            return;
+        }
+
         if (isOfNextEntry && _bodies is not null && _bodyBytes + part.Length > _bodyFileBytes)
         {
             FinishBodies();
@@ -185,10 +197,10 @@ public sealed class SnapshotSink : IDisposable
             return;
         }
 
-        _bodyFiles.Add((_firstBody, _lastBody.Entry));
-        _bodies.Complete(InstallFiles.BodiesOf(_firstBody, _lastBody.Entry));
+        LogIndex first = (_bodyFiles is [.., var previous] ? previous.Last : KeptUpTo).Next;
+        _bodyFiles.Add((first, _lastBody.Entry));
+        _bodies.Complete(InstallFiles.BodiesOf(first, _lastBody.Entry));
         (_bodies, _bodyBytes) = (null, 0);
-        _firstBody = _lastBody.Entry.Next;
     }
 
     private static void Require(bool condition, string error)

@@ -36,6 +36,12 @@ public sealed class SnapshotSource : IDisposable
     /// <summary>The last entry of the snapshot.</summary>
     public LogPosition Snapshot { get; }
 
+    /// <summary>
+    /// The receiver keeps its own bodies up to this entry (<see cref="KeptBodies"/>). Pieces that are read from now on leave
+    /// these bodies out.
+    /// </summary>
+    public LogIndex KeptUpTo { get; set; }
+
     /// <summary>Returns the piece that starts at an offset.</summary>
     /// <param name="offset">
     /// The offset in the stream. Must be the end of the latest piece, the start of the latest piece (to repeat that piece), or 0.
@@ -112,7 +118,7 @@ public sealed class SnapshotSource : IDisposable
     private IEnumerable<byte[]> Frames()
     {
         using var reader = new SnapshotFileReader(_files, _name);
-        foreach (byte[] frame in SnapshotFrames.Of(reader.Metadata, reader.Chunks(), _live, _read))
+        foreach (byte[] frame in SnapshotFrames.Of(reader.Metadata, reader.Chunks(), _live, _read, () => KeptUpTo))
         {
             yield return frame;
         }

@@ -138,7 +138,8 @@ internal sealed class Journal(int indexIntervalBytes)
         return number - Segments.First;
     }
 
-    private LogIndex LastIn(int segment) => Index.FirstFrom(segment + 1)?.Index.Previous ?? Terms.LastIndex;
+    /// <summary>The last entry of the log that is in this segment or in an earlier segment.</summary>
+    public LogIndex LastIn(int segment) => Index.FirstFrom(segment + 1)?.Index.Previous ?? Terms.LastIndex;
 
     /// <summary>Removes the oldest segment from the log.</summary>
     public void ReleaseOldestSegment()

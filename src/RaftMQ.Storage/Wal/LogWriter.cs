@@ -15,8 +15,8 @@ public sealed class LogWriter : IDisposable
     /// <summary>
     /// The number of spare segments that <see cref="ReplaceBySnapshot"/> needs. Unlike other writes, that method may use the
     /// spare segment that is reserved for the next start. This is safe because recovery after a crash first frees space: it
-    /// deletes either the new segment or the old log. So even a node with a full disk can install a snapshot, which then frees
-    /// space.
+    /// deletes either the new segment or the last old segment. So even a node with a full disk can install a snapshot, which then
+    /// frees space.
     /// </summary>
     public const int SparesForSnapshot = 1;
 
@@ -191,15 +191,16 @@ public sealed class LogWriter : IDisposable
     /// The new term and vote, or null to keep the current values. The new values are lost if the node crashes before the new log
     /// is valid.
     /// </param>
+    /// <param name="kept">The body files that stay, and the segments that become body files.</param>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    public void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState)
+    public void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState, KeptBodies kept)
     {
         Invariant.Require(_spares.Count >= SparesForSnapshot, "a spare segment is ready for the new log");
         Sync();
         try
         {
-            InstallFiles.PrepareMark(_files, (ulong)Segment.Number + 1, metadata.Last.Index);
+            InstallFiles.PrepareMark(_files, (ulong)Segment.Number + 1, metadata.Last.Index, kept);
         }
         catch (IOException e) when (e is not DiskFullException)
         {

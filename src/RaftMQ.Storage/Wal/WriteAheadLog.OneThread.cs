@@ -1,6 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Snapshots;
+using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Storage.Wal;
 
@@ -50,10 +51,10 @@ public sealed partial class WriteAheadLog
     /// <summary>Replaces the whole log by a snapshot from another node (§7).</summary>
     /// <exception cref="DiskFullException">There is no space. Nothing has changed.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
-    internal void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState)
+    internal void ReplaceBySnapshot(SnapshotMetadata metadata, HardState? hardState, KeptBodies? kept = null)
     {
         GiveSpares(LogWriter.SparesForSnapshot);
-        Writer.ReplaceBySnapshot(metadata, hardState);
+        Writer.ReplaceBySnapshot(metadata, hardState, kept ?? KeptBodies.None);
         OnReplaced(Writer.TakeUpdate(), metadata);
     }
 

@@ -65,6 +65,18 @@ public sealed partial class WriteAheadLog
             SegmentName.Of((ulong)number), _journal.Segments[number], first, last, _journal.Segments.HasTruncatedEntries(number));
     }
 
+    /// <summary>Returns the oldest segments that have no entries after an index, without the current segment.</summary>
+    internal IEnumerable<ReleasableSegment> SegmentsUpTo(LogIndex upTo)
+    {
+        LogIndex first = FirstIndex;
+        for (int number = Segments.First; number < Segments.Last && _journal.LastIn(number) is var last && last <= upTo; number++)
+        {
+            yield return new ReleasableSegment(
+                SegmentName.Of((ulong)number), Segments[number], first, last, Segments.HasTruncatedEntries(number));
+            first = last.Next;
+        }
+    }
+
     /// <summary>Deletes one file that waits for reuse, if there are too many or if the log is idle.</summary>
     /// <exception cref="StorageFailedException">The disk failed. The log must not be used again.</exception>
     public void TrimSpares(bool isIdle)

@@ -7,7 +7,7 @@ namespace RaftMQ.Transport.Codec;
 internal static class InstallSnapshotCodec
 {
     public const int ResponseBytes =
-        sizeof(ulong) + WireWriter.PositionBytes + sizeof(long) + 1 + sizeof(ulong) + 1 + sizeof(ulong) + 1;
+        sizeof(ulong) + WireWriter.PositionBytes + sizeof(long) + 1 + sizeof(ulong) + 1 + sizeof(ulong) + 1 + sizeof(ulong);
 
     private const int FixedBytes =
         sizeof(ulong) + WireWriter.PositionBytes + sizeof(long) + 1 + sizeof(ulong) + sizeof(ulong) + sizeof(uint);
@@ -53,12 +53,13 @@ internal static class InstallSnapshotCodec
         writer.Bool(message.AcceptsPublishes);
         writer.UInt64(message.Number);
         writer.Bool(message.IsBusy);
+        writer.UInt64(message.KeptUpTo.Value);
     }
 
     public static InstallSnapshotResponse ReadResponse(ref WireReader reader, ServerId from, ServerId to) =>
         new(
             from, to, reader.Term(), reader.Position(), Offset(ref reader), reader.Bool(), reader.UInt64(), reader.Bool(),
-            reader.UInt64(), reader.Bool());
+            reader.UInt64(), reader.Bool(), new LogIndex(reader.UInt64()));
 
     private static long Offset(ref WireReader reader)
     {

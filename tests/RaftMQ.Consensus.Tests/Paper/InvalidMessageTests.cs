@@ -63,6 +63,10 @@ public sealed class InvalidMessageTests
                 new InstallSnapshotResponse(S2, S1, new Term(2), At(5, 1), -1, false, 0, true)
             },
             {
+                "an answer that keeps bodies after the snapshot",
+                new InstallSnapshotResponse(S2, S1, new Term(2), At(5, 1), 4, false, 0, true, KeptUpTo: new LogIndex(6))
+            },
+            {
                 "an answer for a snapshot of a later term",
                 new InstallSnapshotResponse(S2, S1, new Term(2), At(5, 3), 0, true, 0, true)
             },

@@ -53,9 +53,10 @@ internal static class Gens
                 ends.Item1, ends.Item2, new Term(term), snapshot, offset, piece.Item1, piece.Item2, round, number))),
         Gen.Select(
             Gen.Select(Server, Server), Gen.ULong, Position, Gen.Long[0, long.MaxValue],
-            Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool), Gen.ULong, Gen.ULong,
-            (ends, term, snapshot, next, flags, round, number) => Raft(new InstallSnapshotResponse(
-                ends.Item1, ends.Item2, new Term(term), snapshot, next, flags.Item1, round, flags.Item2, number, flags.Item3))),
+            Gen.Select(Gen.Bool, Gen.Bool, Gen.Bool), Gen.ULong, Gen.ULong, Gen.ULong,
+            (ends, term, snapshot, next, flags, round, number, kept) => Raft(new InstallSnapshotResponse(
+                ends.Item1, ends.Item2, new Term(term), snapshot, next, flags.Item1, round, flags.Item2, number, flags.Item3,
+                new LogIndex(kept)))),
         Gen.Select(Server, Server, EntryAt, Gen.ULong,
             (from, to, entry, index) => (PeerMessage)new BootstrapMessage(from, to, entry(new LogIndex(index)))),
         Gen.Select(Server, Server, Payload, (from, to, entry) => (PeerMessage)new BatchMessage(from, to, entry)),

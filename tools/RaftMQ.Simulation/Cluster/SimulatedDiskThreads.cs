@@ -1,6 +1,7 @@
 using RaftMQ.Replica;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Simulation.Disk;
+using RaftMQ.Simulation.Runs;
 using RaftMQ.Storage;
 
 namespace RaftMQ.Simulation.Cluster;
@@ -96,6 +97,11 @@ internal sealed class SimulatedDiskThreads : IDisposable
         }
         catch (SimulatedCrashException)
         {
+            if (thread.Taken.Exists(work => work is LogReplacement { Kept.UpTo.Value: > 0 }))
+            {
+                _cluster.Situations.Count(Situation.CrashWhileKeeping);
+            }
+
             node.Kill(powerIsLost: _cluster.Faults.LosesPowerWithTheDisk());
         }
         catch (StorageDamagedException damage)
@@ -121,10 +127,15 @@ internal sealed class SimulatedDiskThreads : IDisposable
             {
                 _cluster.Model.Disks.OnSynced(_process.Node, persisted.WriteId);
             }
+            else if (result.Message is LogReplacement { Kept.UpTo.Value: > 0 })
+            {
+                _cluster.Faults.OnKeepingFiles(_process.Node);
+            }
             else if (result.Message is LogReplaced { Update: not null })
             {
                 var replacement = (LogReplacement)thread.Taken.Last(work => work is LogReplacement);
                 _cluster.Model.Disks.OnInstalled(_process.Node, replacement.Metadata.Last);
+                _cluster.Model.Recovery.OnInstalled(_process.Node, replacement.Kept);
             }
         }
     }

@@ -68,6 +68,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             case SnapshotSave:
                 _savesWork = QueueSituations.HasWorkLeft(process.Replica.Machine);
                 break;
+            case SnapshotRead { Request.KeptUpTo.Value: > 0 }:
+                cluster.Situations.Count(Situation.BodiesLeftOut);
+                break;
             case AsideRemoval:
                 cluster.Model.Recovery.OnAsideRemoval(_node);
                 break;

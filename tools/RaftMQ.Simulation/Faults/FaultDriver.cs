@@ -15,6 +15,7 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
     private readonly List<SimulatedChange> _asked = [];
     private readonly RandomSource _terms = plan.RandomFor(FaultKind.PowerLoss).Fork(1);
     private readonly RandomSource _truncations = plan.RandomFor(FaultKind.FailingDisk).Fork(3);
+    private readonly RandomSource _installations = plan.RandomFor(FaultKind.Crash).Fork(7);
     private bool _powerGoesWithTheDisk;
     private bool _ended;
 
@@ -171,6 +172,33 @@ internal sealed class FaultDriver(SimulatedCluster cluster, Plan plan)
         {
             Record("write fails during a truncation", node.Id);
             node.Disk.ShortenNextWrite();
+        }
+    }
+
+    /// <summary>
+    /// Called when a node is about to install a snapshot and keep files. Sometimes ends the process during the installation, or
+    /// damages a file, which may be a kept one.
+    /// </summary>
+    public void OnKeepingFiles(SimulatedNode node)
+    {
+        (bool crashes, bool losesPower) = (_installations.Percent(30), _installations.Percent(50));
+        (int operations, bool damages) = (_installations.Below(25), _installations.Percent(50));
+        if (!cluster.Network.HasFaults || _ended)
+        {
+            return;
+        }
+
+        if (crashes && plan.IsOn(losesPower ? FaultKind.PowerLoss : FaultKind.Crash))
+        {
+            Record("crash during an installation", node.Id, operations);
+            node.Disk.CrashAfter(operations);
+            _powerGoesWithTheDisk |= losesPower;
+        }
+
+        if (damages && plan.IsOn(FaultKind.Corruption) && plan.Vulnerable.Contains(node.Id) && MayLoseVulnerableNodes()
+            && node.Disk.FlipRandomBit() is { } where)
+        {
+            Record("damaged " + where, node.Id);
         }
     }
 

@@ -1,7 +1,9 @@
 using RaftMQ.Consensus;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Simulation.Cluster;
+using RaftMQ.Simulation.Disk;
 using RaftMQ.Simulation.Runs;
+using RaftMQ.Storage.Transfer;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Simulation.Invariants;
@@ -71,6 +73,39 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
             Compare(folder, observed, entries);
             CompareBodies(folder, observed.Server);
             CompareRestored(folder, observed);
+        }
+    }
+
+    /// <summary>
+    /// Checks that a node has all bodies of an installed snapshot, although the leader has not sent the kept ones (I20). The check
+    /// opens a copy of the disk, because the messages may be consumed before the node starts again.
+    /// </summary>
+    public void OnInstalled(SimulatedNode node, KeptBodies kept)
+    {
+        if (kept.UpTo == LogIndex.Zero)
+        {
+            return;
+        }
+
+        if (node.Disk.IsDamaged)
+        {
+            cluster.Situations.Count(Situation.DamageKept);
+            return;
+        }
+
+        SimulatedDisk copy = node.Disk.Copy(seed: 1);
+        copy.CapacityBytes = long.MaxValue;
+        using ReplicaFolder folder = ReplicaFolder.Open(
+            copy, new NodeId((uint)node.Id), cluster.Plan.Wal, () => 1, null, understands: node.Program.Understands);
+        CompareBodies(folder, folder.Identity.Server);
+        if (folder.Restored!.Live.In(new LogIndex(1), kept.UpTo).Any())
+        {
+            cluster.Situations.Count(Situation.BodiesKept);
+        }
+
+        if (kept.SegmentCount > 0)
+        {
+            cluster.Situations.Count(Situation.SegmentsKept);
         }
     }
 

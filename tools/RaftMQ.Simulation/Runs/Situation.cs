@@ -79,6 +79,21 @@ public enum Situation
     /// <summary>A node that was behind the start of the leader's log received a snapshot.</summary>
     SnapshotInstalled,
 
+    /// <summary>An installed snapshot needs bodies from files that the node has kept.</summary>
+    BodiesKept,
+
+    /// <summary>The installation of a snapshot turned segments of the old log into body files.</summary>
+    SegmentsKept,
+
+    /// <summary>A leader read a piece of a snapshot for a follower that keeps bodies.</summary>
+    BodiesLeftOut,
+
+    /// <summary>A process ended during an installation that keeps files.</summary>
+    CrashWhileKeeping,
+
+    /// <summary>A disk still had damage after an installation that kept files.</summary>
+    DamageKept,
+
     /// <summary>A node whose damaged folder was set aside is a voter again and has all data.</summary>
     DamagedNodeHealed,
 
