@@ -95,7 +95,13 @@ public sealed class PeerProgress
     /// </summary>
     internal LogPosition? CatchesUpFrom { get; set; }
 
-    /// <summary>The remaining number of ticks for which the leader keeps the entries after <see cref="CatchesUpFrom"/>.</summary>
+    /// <summary>
+    /// The period in which the peer must gain on the leader, so that the entries after <see cref="CatchesUpFrom"/> are kept: its
+    /// length, and the number of entries that the peer lacked at its start.
+    /// </summary>
+    internal (int Ticks, ulong Lag) CatchUpPeriod { get; set; }
+
+    /// <summary>The remaining ticks of <see cref="CatchUpPeriod"/>.</summary>
     internal int CatchUpTicks { get; set; }
 
     /// <summary>Ticks since <see cref="MatchIndex"/> last rose; 0 if the peer has all entries of the newest snapshot.</summary>

@@ -103,7 +103,7 @@ public sealed partial class RaftCore
         _snapshotPieces.Add(_reception!.StartWriting(request));
     }
 
-    /// <summary>Call this when a piece other than the last piece is durable.</summary>
+    /// <summary>Call this when a piece other than the last piece is stored. The piece need not be durable.</summary>
     /// <param name="keptUpTo">The entry up to which this server needs no message bodies from the leader.</param>
     public void OnSnapshotPieceSaved(SnapshotPiece piece, LogIndex keptUpTo = default)
     {

@@ -9,8 +9,8 @@ namespace RaftMQ.Consensus;
 public sealed partial class RaftCore
 {
     /// <summary>
-    /// A follower that has installed a snapshot still needs the later log entries. The leader keeps those entries for at most
-    /// this number of snapshot timeouts (<see cref="RaftOptions.SnapshotTimeoutTicks"/>).
+    /// A follower that has installed a snapshot still needs the later log entries. If the follower does not gain on the leader,
+    /// those entries are kept for at most this number of snapshot timeouts (<see cref="RaftOptions.SnapshotTimeoutTicks"/>).
     /// </summary>
     private const int MaxCatchUpTimeouts = 15;
 
@@ -23,8 +23,8 @@ public sealed partial class RaftCore
     /// </summary>
     /// <param name="into">The list to which the snapshots are added, without duplicates.</param>
     /// <param name="isShortOfSpace">
-    /// Whether the disk is too full to keep the log for followers that are catching up. Those followers may then need another
-    /// snapshot.
+    /// Whether the disk is too full to keep the log for followers that are catching up, or whose installation takes long. Those
+    /// followers may then need another snapshot.
     /// </param>
     public void CollectSnapshotsInUse(List<LogPosition> into, bool isShortOfSpace)
     {
@@ -35,7 +35,8 @@ public sealed partial class RaftCore
 
         foreach (PeerProgress peer in _peers)
         {
-            LogPosition? needed = peer.Transfer?.Snapshot ?? (isShortOfSpace ? null : peer.CatchesUpFrom);
+            bool isSending = peer.Transfer?.StalledTicks < _options.SnapshotTimeoutTicks;
+            LogPosition? needed = isShortOfSpace && !isSending ? null : peer.Transfer?.Snapshot ?? peer.CatchesUpFrom;
             if (needed is { } snapshot && !into.Contains(snapshot))
             {
                 into.Add(snapshot);
@@ -145,7 +146,7 @@ public sealed partial class RaftCore
             _snapshotLoads.Add(transfer.Loading.Value);
         }
 
-        // Heartbeats continue during a transfer, because a follower acknowledges a piece only when the piece is durable, which
+        // Heartbeats continue during a transfer, because a follower acknowledges a piece only when the piece is stored, which
         // can take a long time.
         if (peer.HeartbeatDue || peer.SentRound < _readRound)
         {
@@ -164,7 +165,7 @@ public sealed partial class RaftCore
         _sendNow.Add(message);
         if (message.IsPiece)
         {
-            peer.Transfer!.OnSent(message.Number, data.Length);
+            peer.Transfer!.OnSent(message.Number, data.Length, isLast);
         }
     }
 
@@ -195,8 +196,9 @@ public sealed partial class RaftCore
 
     /// <summary>
     /// Keeps the entries that were appended during a snapshot transfer, so that the follower can catch up from the log. If a
-    /// newer snapshot removed these entries, the follower would need another snapshot, again and again. The entries are kept for
-    /// as long as the transfer took (with a lower and an upper limit), and only while the follower responds.
+    /// newer snapshot removed these entries, the follower would need another snapshot, again and again. The entries are kept
+    /// while the follower responds and gains on the leader. The gain is measured over periods as long as the transfer took, with
+    /// a lower and an upper limit.
     /// </summary>
     private void KeepLogAfterTransfer(PeerProgress peer)
     {
@@ -205,6 +207,7 @@ public sealed partial class RaftCore
             peer.CatchesUpFrom = transfer.Snapshot;
             int timeout = _options.SnapshotTimeoutTicks;
             peer.CatchUpTicks = Math.Clamp(transfer.Ticks, timeout, MaxCatchUpTimeouts * timeout);
+            peer.CatchUpPeriod = (peer.CatchUpTicks, LagOf(peer));
         }
     }
 
@@ -216,14 +219,23 @@ public sealed partial class RaftCore
         if (peer.Transfer is { } transfer)
         {
             transfer.Ticks++;
-            peer.Transfer = ++transfer.StalledTicks >= _options.SnapshotTimeoutTicks ? null : transfer;
+            transfer.StalledTicks = Math.Min(transfer.StalledTicks + 1, _options.SnapshotTimeoutTicks);
+            peer.Transfer = ++transfer.IdleTicks >= _options.SnapshotTimeoutTicks ? null : transfer;
         }
 
         if (peer.CatchesUpFrom is { } from)
         {
+            if (--peer.CatchUpTicks <= 0 && LagOf(peer) < peer.CatchUpPeriod.Lag)
+            {
+                peer.CatchUpTicks = peer.CatchUpPeriod.Ticks;
+                peer.CatchUpPeriod = (peer.CatchUpTicks, LagOf(peer));
+            }
+
             bool isThere = peer.MatchIndex >= (_newestSnapshot == from ? _log.Last.Index : _newestSnapshot.Index);
-            bool isGivenUp = --peer.CatchUpTicks <= 0 || peer.SilentTicks >= _options.SnapshotTimeoutTicks;
+            bool isGivenUp = peer.CatchUpTicks <= 0 || peer.SilentTicks >= _options.SnapshotTimeoutTicks;
             peer.CatchesUpFrom = isThere || isGivenUp ? null : from;
         }
     }
+
+    private ulong LagOf(PeerProgress peer) => _log.Last.Index.Value - peer.MatchIndex.Value;
 }

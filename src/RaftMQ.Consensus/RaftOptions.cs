@@ -79,7 +79,7 @@ public sealed record RaftOptions
 
     /// <summary>
     /// How long a snapshot transfer may stall before it is aborted. At least 1; the default is 50 times the shortest election
-    /// timeout. The disk must be able to write a piece, or to install a whole snapshot, in this time.
+    /// timeout. The disk must be able to store a piece in this time. The installation after the last piece may take longer.
     /// </summary>
     public int SnapshotTimeoutTicks
     {

@@ -11,6 +11,7 @@ public sealed class SnapshotTransfer
 {
     private ulong _lastPieceNumber;
     private long _lastPieceEnd;
+    private bool _hasSentEnd;
 
     internal SnapshotTransfer(LogPosition snapshot) => Snapshot = snapshot;
 
@@ -32,14 +33,17 @@ public sealed class SnapshotTransfer
     /// <summary>Ticks since <see cref="Offset"/> last rose.</summary>
     internal int StalledTicks { get; set; }
 
+    /// <summary>Ticks since <see cref="Offset"/> last rose, or since the follower last reported that it is installing.</summary>
+    internal int IdleTicks { get; set; }
+
     /// <summary>The pending request to load the next piece, or null.</summary>
     internal SnapshotLoad? Loading { get; set; }
 
     internal bool WantsPiece => !IsPieceInFlight && Loading is null;
 
-    internal void OnSent(ulong number, int bytes)
+    internal void OnSent(ulong number, int bytes, bool isLast)
     {
-        (_lastPieceNumber, _lastPieceEnd) = (number, Offset + bytes);
+        (_lastPieceNumber, _lastPieceEnd, _hasSentEnd) = (number, Offset + bytes, isLast);
         IsPieceInFlight = true;
     }
 
@@ -49,7 +53,10 @@ public sealed class SnapshotTransfer
     {
         if (response.IsBusy)
         {
-            // The follower's disk is still writing the piece. Do not resend the piece, because the follower would ignore it.
+            // The follower's disk is still writing the piece. Do not resend the piece, because the follower would ignore it. A
+            // follower that pauses after a failure is busy, too, but at offset 0.
+            bool isInstalling = _hasSentEnd && Offset > 0 && response.NextOffset == Offset;
+            IdleTicks = isInstalling ? 0 : IdleTicks;
             return true;
         }
 
@@ -67,7 +74,7 @@ public sealed class SnapshotTransfer
             return false;
         }
 
-        StalledTicks = response.NextOffset > Offset ? 0 : StalledTicks;
+        (StalledTicks, IdleTicks) = response.NextOffset > Offset ? (0, 0) : (StalledTicks, IdleTicks);
         (Offset, KeptUpTo) = (response.NextOffset, response.KeptUpTo);
         IsPieceInFlight = false;
         Loading = null;

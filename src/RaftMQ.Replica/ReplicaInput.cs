@@ -111,7 +111,7 @@ public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<by
 /// <summary>The snapshot of a <see cref="SnapshotRead"/> no longer exists.</summary>
 public sealed record SnapshotGoneInput(SnapshotLoad Request) : ReplicaInput;
 
-/// <summary>The piece of a <see cref="SnapshotPieceWrite"/> is durable.</summary>
+/// <summary>The piece of a <see cref="SnapshotPieceWrite"/> is stored.</summary>
 /// <param name="KeptUpTo">The entry up to which this node keeps its own bodies.</param>
 public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece, LogIndex KeptUpTo) : ReplicaInput;
 

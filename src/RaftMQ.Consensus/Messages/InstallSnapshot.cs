@@ -35,7 +35,7 @@ public sealed record InstallSnapshot(
 
 /// <summary>
 /// The response to <see cref="InstallSnapshot"/>. The follower responds to a heartbeat at once, and to a piece when the piece is
-/// durable.
+/// stored.
 /// </summary>
 /// <param name="From">The follower.</param>
 /// <param name="To">The leader.</param>

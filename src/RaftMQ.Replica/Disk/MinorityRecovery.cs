@@ -101,10 +101,7 @@ public sealed record MinorityRecovery(
         }
     }
 
-    /// <summary>
-    /// Combines frames into larger pieces to save syncs. The restore syncs the disk after each piece, and a frame may hold only
-    /// one small message.
-    /// </summary>
+    /// <summary>Combines frames into larger pieces, because a frame may hold only one small message.</summary>
     private static IEnumerable<ReadOnlyMemory<byte>> Combine(IEnumerable<byte[]> frames)
     {
         using var piece = new MemoryStream();

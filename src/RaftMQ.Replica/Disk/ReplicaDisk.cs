@@ -114,6 +114,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
             _upkeep.OnTick(isIdle: ++_ticksWithoutWrite > IdleTicks);
         }
 
+        _transfers.ReadAhead();
         bool upkeepIsUnderWay = _upkeep.HasWork;
         bool mustWait = _upkeep.MustWait(isTick);
         bool more = Log.PrepareSpares() | (upkeepIsUnderWay && !mustWait);

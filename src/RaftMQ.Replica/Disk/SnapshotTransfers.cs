@@ -45,6 +45,19 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             : new SnapshotGoneInput(load);
     }
 
+    /// <summary>Reads the next pieces while the latest pieces are on their way.</summary>
+    public void ReadAhead()
+    {
+        foreach (SnapshotSource source in _sources.Values)
+        {
+            // Compaction may have deleted the bodies of a snapshot that is no longer kept.
+            if (folder.Snapshots.Keeps(source.Snapshot))
+            {
+                source.ReadAhead();
+            }
+        }
+    }
+
     /// <summary>
     /// Keeps the newest snapshot and the snapshots that are being sent. Other snapshots may be deleted at once.
     /// </summary>

@@ -17,7 +17,7 @@ public static class SnapshotFrames
     /// <param name="live">The bodies that the snapshot needs. They must exist until the last frame has been requested.</param>
     /// <param name="read">Reads the bodies.</param>
     /// <param name="keptUpTo">
-    /// Returns the entry up to which the receiver needs no bodies. The value may rise between two frames. Null to send all bodies.
+    /// Returns the entry up to which the receiver needs no bodies. The value may rise between two frames. Null to send all.
     /// </param>
     public static IEnumerable<byte[]> Of(
         SnapshotMetadata metadata, IEnumerable<ReadOnlyMemory<byte>> chunks, LiveBodies live, PartReader read,

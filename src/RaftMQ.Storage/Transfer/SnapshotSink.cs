@@ -8,11 +8,14 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Receives a snapshot in pieces, and stores it in temporary files until the installation. At most one frame is in memory. Each
-/// piece is durable when <see cref="Take"/> returns, so that little is left to sync at the end.
+/// Receives a snapshot in pieces, and stores it in temporary files until the installation. The files are durable when the
+/// snapshot is complete. Earlier pieces need not be durable, because a transfer starts again after a crash.
 /// </summary>
 public sealed class SnapshotSink : IDisposable
 {
+    /// <summary>The number of bytes between two syncs. The limit keeps the last sync, and the syncs of the log, short.</summary>
+    internal const int SyncBytes = 16 * 1024 * 1024;
+
     private readonly IFileSystem _files;
     private readonly int _bodyFileBytes;
     private readonly int _writeAheadBytes;
@@ -26,6 +29,7 @@ public sealed class SnapshotSink : IDisposable
     private long _partCount;
     private EntryPart _lastBody;
     private long _bodyBytes;
+    private long _unsyncedBytes;
 
     /// <summary>Creates an empty sink, and deletes the files of an earlier transfer.</summary>
     /// <param name="drawId">Returns a new random file id with each call.</param>
@@ -60,7 +64,7 @@ public sealed class SnapshotSink : IDisposable
     /// <summary>The ranges of the received body files. Valid when the snapshot is complete.</summary>
     internal IReadOnlyList<(LogIndex First, LogIndex Last)> BodyFiles => _bodyFiles;
 
-    /// <summary>Adds the next piece and makes it durable.</summary>
+    /// <summary>Adds the next piece.</summary>
     /// <exception cref="FormatException">The data is invalid. The sink cannot be used any more.</exception>
     /// <exception cref="DiskFullException">There is no space. The sink cannot be used any more.</exception>
     /// <exception cref="StorageFailedException">The disk failed.</exception>
@@ -71,8 +75,10 @@ public sealed class SnapshotSink : IDisposable
         {
             _parser.Add(piece);
             Require(!IsComplete || !_parser.IsInFrame, "data follows after its end");
-            if (!IsComplete)
+            _unsyncedBytes += piece.Length;
+            if (!IsComplete && _unsyncedBytes >= SyncBytes)
             {
+                _unsyncedBytes = 0;
                 _state?.Sync();
                 _bodies?.Sync();
             }
@@ -157,7 +163,7 @@ public sealed class SnapshotSink : IDisposable
         _state.PutChunk(default);
         _state.Sync();
         _state.Complete(InstallFiles.State);
-        _state = null;
+        (_state, _unsyncedBytes) = (null, 0);
     }
 
     private void AddBody(in EntryPart part, ReadOnlySpan<byte> content)
@@ -200,7 +206,7 @@ public sealed class SnapshotSink : IDisposable
         LogIndex first = (_bodyFiles is [.., var previous] ? previous.Last : KeptUpTo).Next;
         _bodyFiles.Add((first, _lastBody.Entry));
         _bodies.Complete(InstallFiles.BodiesOf(first, _lastBody.Entry));
-        (_bodies, _bodyBytes) = (null, 0);
+        (_bodies, _bodyBytes, _unsyncedBytes) = (null, 0, 0);
     }
 
     private static void Require(bool condition, string error)

@@ -7,9 +7,9 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>
-/// Produces a snapshot and its bodies as a stream of bytes, one piece per request. Only one piece and the bodies of one disk read
-/// are in memory. The caller requests the pieces in order, but may request the latest piece again (if it was lost) or restart at
-/// offset 0.
+/// Produces a snapshot and its bodies as a stream of bytes, one piece per request. Only two pieces and the bodies of one disk
+/// read are in memory. The caller requests the pieces in order, but may request the latest piece again (if it was lost) or
+/// restart at offset 0.
 /// </summary>
 public sealed class SnapshotSource : IDisposable
 {
@@ -17,6 +17,8 @@ public sealed class SnapshotSource : IDisposable
     private readonly string _name;
     private readonly LiveBodies _live;
     private readonly PartReader _read;
+    private readonly Queue<byte[]> _ahead = new();
+    private long _aheadBytes;
     private IEnumerator<byte[]>? _frames;
     private ReadOnlyMemory<byte> _rest;
     private long _at;
@@ -75,13 +77,36 @@ public sealed class SnapshotSource : IDisposable
         return true;
     }
 
+    /// <summary>
+    /// Reads the data of the next piece from the disk, while the latest piece is on its way. Does nothing after the first piece,
+    /// because <see cref="KeptUpTo"/> is not known yet.
+    /// </summary>
+    /// <exception cref="StorageDamagedException">The data on the disk has changed.</exception>
+    /// <exception cref="StorageFailedException">The disk could not be read.</exception>
+    public void ReadAhead()
+    {
+        try
+        {
+            while (_last.Offset > 0 && _rest.Length + _aheadBytes <= _last.Data.Length && _frames!.MoveNext())
+            {
+                _ahead.Enqueue(_frames.Current);
+                _aheadBytes += _frames.Current.Length;
+            }
+        }
+        catch (IOException e)
+        {
+            throw Failed(e);
+        }
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _frames?.Dispose();
 
     private void Restart()
     {
         _frames?.Dispose();
-        (_frames, _rest, _at, _last) = (null, default, 0, default);
+        _ahead.Clear();
+        (_frames, _rest, _at, _last, _aheadBytes) = (null, default, 0, default, 0);
     }
 
     private (long Offset, byte[] Data, bool IsLast) Next(long offset, int maxBytes)
@@ -90,30 +115,41 @@ public sealed class SnapshotSource : IDisposable
         {
             _frames ??= Frames().GetEnumerator();
             var piece = new MemoryStream();
-            bool more = true;
-            while (piece.Length < maxBytes && (!_rest.IsEmpty || (more = _frames.MoveNext())))
+
+            // The order of the conditions looks ahead by one frame, to find out whether the stream ends with this piece.
+            while (HasRest() && piece.Length < maxBytes)
             {
-                _rest = _rest.IsEmpty ? _frames.Current : _rest;
                 int taken = (int)Math.Min(maxBytes - piece.Length, _rest.Length);
                 piece.Write(_rest.Span[..taken]);
                 _rest = _rest[taken..];
             }
 
-            // Look ahead by one frame to find out whether the stream ends here.
-            if (more && _rest.IsEmpty)
-            {
-                more = _frames.MoveNext();
-                _rest = more ? _frames.Current : default;
-            }
-
             _at = offset + piece.Length;
-            return (offset, piece.ToArray(), !more);
+            return (offset, piece.ToArray(), _rest.IsEmpty);
         }
         catch (IOException e)
         {
-            throw new StorageFailedException($"{_files.Description}: {_name} could not be read: {e.Message}", e);
+            throw Failed(e);
         }
     }
+
+    /// <summary>Moves to the next frame if the current frame is used up. Returns false at the end of the stream.</summary>
+    private bool HasRest()
+    {
+        if (_rest.IsEmpty && _ahead.TryDequeue(out byte[]? frame))
+        {
+            (_rest, _aheadBytes) = (frame, _aheadBytes - frame.Length);
+        }
+        else if (_rest.IsEmpty && _frames!.MoveNext())
+        {
+            _rest = _frames.Current;
+        }
+
+        return !_rest.IsEmpty;
+    }
+
+    private StorageFailedException Failed(IOException cause) =>
+        new($"{_files.Description}: {_name} could not be read: {cause.Message}", cause);
 
     private IEnumerable<byte[]> Frames()
     {

@@ -732,6 +732,46 @@ public sealed class Section7_LogCompactionTests
         leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
     }
 
+    [Fact]
+    public void The_log_after_a_snapshot_is_kept_for_another_period_if_the_follower_has_gained()
+    {
+        Server leader = LeaderAfterTransfer(transferTicks: 1);
+        leader.Acknowledges(S3, 6);
+        for (int i = 0; i < 99; i++)
+        {
+            WaitWithMajority(leader, ElectionTimeoutTicks);
+            leader.Acknowledges(S3, 6);
+        }
+
+        leader.Core.SnapshotsUnderWay().ShouldBe([Snapshot]);
+        WaitWithMajority(leader, ElectionTimeoutTicks);
+        leader.Core.SnapshotsUnderWay().ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(2 * PieceBytes, PieceBytes, true)]
+    [InlineData(2 * PieceBytes, 0, false)]
+    [InlineData(3 * PieceBytes, PieceBytes, false)]
+    public void A_busy_follower_is_not_stalled_if_it_installs_and_the_disk_has_space(int bytes, long offset, bool isKept)
+    {
+        Server leader = LeaderWithCompactedLog();
+        NeedsEntry2(leader);
+        leader.Responds(S3, Snapshot, PieceBytes, leader.OwnerLoads(bytes).Sent<InstallSnapshot>()[^1].Number);
+        ulong number = leader.OwnerLoads(bytes).Sent<InstallSnapshot>()[^1].Number;
+        leader.Core.OnSnapshotSaved(At(7, 1));
+
+        for (int i = 0; i < 60; i++)
+        {
+            WaitWithMajority(leader, ElectionTimeoutTicks);
+            leader.Responds(S3, Snapshot, offset, number, isBusy: true);
+        }
+
+        leader.Core.SnapshotsUnderWay().Contains(Snapshot).ShouldBe(isKept);
+        var underWay = new List<LogPosition>();
+        leader.Core.CollectSnapshotsInUse(underWay, isShortOfSpace: true);
+        underWay.ShouldNotContain(Snapshot);
+    }
+
     private static Server LeaderAfterTransfer(int transferTicks, bool isSaved = true)
     {
         Server leader = LeaderWithCompactedLog();

@@ -85,6 +85,67 @@ public sealed class LogRetentionTests
         backup.Result.Outcome.ShouldBe(RequestOutcome.Replied);
     }
 
+    /// <summary>
+    /// Afterwards the follower gains slowly, so that it needs the leader's log for more than five minutes. A minute has 6 seconds
+    /// here, and the snapshot timeout is a tenth of the usual 20 seconds, too.
+    /// </summary>
+    [Fact]
+    public void One_snapshot_is_enough_if_its_transfer_takes_30_minutes_and_its_installation_2_under_load()
+    {
+        const int MinuteMs = 6_000;
+        var cluster = new TestCluster(seed: 7, nodes: 3, options => options with
+        {
+            SnapshotLogBytes = 2_000,
+            Raft = options.Raft with
+            {
+                TailBytes = 0,
+                MaxAppendEntries = 4,
+                MaxInFlightAppends = 2,
+                MaxSnapshotPieceBytes = 500,
+                SnapshotTimeoutTicks = 200,
+            },
+        });
+        TestNode leader = cluster.StartAndElect(), slow = cluster.Follower;
+        cluster.Do(leader.Id, Ask.Create("orders"));
+        cluster.Do(leader.Id, Ask.Create("backlog"));
+        slow.Kill();
+        cluster.Pass(201);
+        for (int i = 0; i < 22; i++)
+        {
+            cluster.Do(leader.Id, Ask.Publish("backlog", new byte[10_000])).IsDone().ShouldBeTrue();
+        }
+
+        Use(cluster, leader, 50);
+        slow.Start();
+        cluster.Until(() => slow.Replica.Core.IsReceivingSnapshot);
+        slow.DiskIsHeld = true;
+
+        MinutesUntil(() => slow.Replica.Core.IsInstallingSnapshot, isDiskWorking: true).ShouldBeInRange(30, 45);
+        long installedMs = cluster.NowMs + (2 * MinuteMs);
+        MinutesUntil(() => cluster.NowMs >= installedMs, isDiskWorking: false);
+        MinutesUntil(() => slow.Replica.AppliedIndex + 20 > leader.Replica.AppliedIndex, isDiskWorking: true)
+            .ShouldBeInRange(6, 59);
+
+        slow.Reports.OfType<SnapshotInstalled>().ShouldHaveSingleItem();
+
+        long MinutesUntil(Func<bool> condition, bool isDiskWorking)
+        {
+            long startMs = cluster.NowMs;
+            while (!condition() && cluster.NowMs - startMs < 60 * MinuteMs)
+            {
+                if (isDiskWorking)
+                {
+                    slow.DoDiskWork();
+                }
+
+                Use(cluster, leader, 1);
+                cluster.Pass(50);
+            }
+
+            return (cluster.NowMs - startMs) / MinuteMs;
+        }
+    }
+
     /// <summary>Creates three nodes that take snapshots often. The disk of one follower completes nothing.</summary>
     private static TestCluster WithSlowFollower(int seed, out TestNode leader, out TestNode slow, int snapshotLogBytes = 400_000)
     {

@@ -53,6 +53,50 @@ public sealed class SnapshotInstallationTests
     }
 
     [Fact]
+    public void A_piece_that_was_read_ahead_needs_no_disk_and_the_stream_stays_the_same()
+    {
+        using CompactedLog from = Leader(out _);
+        byte[][] expected = [.. Pieces(from, 500)];
+        using SnapshotSource source = from.Source();
+        for (int round = 0; round < 2; round++)
+        {
+            // The first round ends early, so that the second round starts again with frames left over.
+            for (int number = 0; number < (round == 0 ? 3 : expected.Length); number++)
+            {
+                source.ReadAhead();
+                int reads = from.Disk.Reads;
+                source.TryRead(number * 500, 500, out ReadOnlyMemory<byte> data, out bool isLast).ShouldBeTrue();
+
+                data.ToArray().ShouldBe(expected[number]);
+                isLast.ShouldBe(number == expected.Length - 1);
+                (from.Disk.Reads > reads).ShouldBe(number < 2, $"piece {number}");
+            }
+
+            source.ReadAhead();
+        }
+    }
+
+    [Fact]
+    public void A_receiver_syncs_every_16_MiB_and_not_for_each_piece()
+    {
+        uint crc = 0;
+        var metadata = new SnapshotMetadata(
+            new LogPosition(new LogIndex(42), new Term(1)), new LogTime(1), 0, [Inspection.Folder.FirstEntry]);
+        var disk = new SimulatedDisk(9);
+        using var sink = new SnapshotSink(disk, Follower.Options, () => 1);
+        sink.Take(TransferFrame.Of(FrameType.Header, SnapshotHeader.Write(metadata, out _), ref crc));
+        var syncs = new List<int>();
+
+        for (int piece = 0; piece < 5; piece++)
+        {
+            sink.Take(TransferFrame.Of(FrameType.State, new byte[SnapshotSink.SyncBytes / 4], ref crc));
+            syncs.Add(disk.Syncs);
+        }
+
+        syncs.ShouldBe([0, 0, 0, 1, 1]);
+    }
+
+    [Fact]
     public void Any_flipped_bit_is_detected_and_nothing_is_installed()
     {
         using CompactedLog from = Leader(out _);

@@ -77,8 +77,8 @@ internal sealed class RecoveryRules(SimulatedCluster cluster, Observations obser
     }
 
     /// <summary>
-    /// Checks that a node has all bodies of an installed snapshot, although the leader has not sent the kept ones (I20). The check
-    /// opens a copy of the disk, because the messages may be consumed before the node starts again.
+    /// Checks that a node has all bodies of an installed snapshot, although the leader has not sent the kept ones (I20). The
+    /// check opens a copy of the disk, because the messages may be consumed before the node starts again.
     /// </summary>
     public void OnInstalled(SimulatedNode node, KeptBodies kept)
     {
