@@ -99,7 +99,7 @@ public sealed class LogRetentionTests
             Raft = options.Raft with
             {
                 TailBytes = 0,
-                MaxAppendEntries = 4,
+                MaxAppendBytes = 250,
                 MaxInFlightAppends = 2,
                 MaxSnapshotPieceBytes = 500,
                 SnapshotTimeoutTicks = 200,
