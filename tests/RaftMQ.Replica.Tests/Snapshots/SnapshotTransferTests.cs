@@ -216,7 +216,8 @@ public sealed class SnapshotTransferTests
         files.List().ShouldNotContain(name => IsOfInstall(name));
         piece = WholeSnapshot(leaderDisk, snapshot, from.Restored.Live, from);
         disk.Do([new SnapshotPieceWrite(piece)], inputs);
-        inputs[^1].ShouldBeOfType<SnapshotInstalledInput>().State.Machine.StateHash.ShouldBe(from.Restored.Machine.StateHash);
+        inputs.OfType<SnapshotInstalledInput>().ShouldHaveSingleItem().State.Machine.StateHash
+            .ShouldBe(from.Restored.Machine.StateHash);
         to.Log.FirstIndex.ShouldBe(snapshot.Index.Next);
     }
 
