@@ -15,7 +15,7 @@ public sealed class LongAbsenceTests
     private const long MaxMemoryBytes = 600_000_000;
 
     private static readonly object SpaceForAll = new { maxBytes = 8L << 30 };
-    private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 4 * 1024 * 1024 };
+    private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 4 * 1024 * 1024, tailBytes = 8 * 1024 * 1024 };
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
     [Fact(Explicit = true)]

@@ -16,6 +16,9 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     private readonly Dictionary<ServerId, SnapshotSource> _sources = [];
     private SnapshotSink? _sink;
 
+    /// <summary>Whether the kept files lacked a body at the last attempt. The next attempt then keeps nothing.</summary>
+    private bool _lacksBodies;
+
     /// <summary>The files that stay when the snapshot that is being received is installed.</summary>
     public KeptBodies Kept
     {
@@ -90,7 +93,8 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
                 _sink?.Dispose();
 
                 // Without any space, no compaction could shrink kept files that have few live bodies (docs/decisions/0009).
-                Kept = folder.Log.Space == WalSpace.Exhausted ? KeptBodies.None : FindKept(piece, piece.Snapshot.Index);
+                bool keepsNothing = _lacksBodies || folder.Log.Space == WalSpace.Exhausted;
+                Kept = keepsNothing ? KeptBodies.None : FindKept(piece, piece.Snapshot.Index);
                 _sink = new SnapshotSink(files, folder.Options, folder.DrawId, RequireVersion) { KeptUpTo = Kept.UpTo };
             }
 
@@ -154,7 +158,8 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
 
         // Find the kept files again, because compaction may have renamed or merged them during the transfer.
         Kept = FindKept(piece, sink.KeptUpTo);
-        return Kept.UpTo == sink.KeptUpTo && Kept.Covers(state.Live)
+        _lacksBodies = Kept.UpTo != sink.KeptUpTo || !Kept.Covers(state.Live);
+        return !_lacksBodies
             ? state
             : throw new FormatException($"the files of this node do not have all message bodies up to entry {sink.KeptUpTo}");
     }

@@ -108,9 +108,24 @@ public sealed class LogCompaction(
             yield return 0;
         }
 
-        foreach (int step in MergeSparseFiles(live))
+        foreach (int step in RemoveDeadFiles(live).Concat(MergeSparseFiles(live)))
         {
             yield return step;
+        }
+    }
+
+    /// <summary>Removes the body files without live bodies. This needs no space, so it comes before any copy.</summary>
+    private IEnumerable<int> RemoveDeadFiles(LiveBodies live)
+    {
+        foreach (BodyFile file in bodies.Files.Where(file => file.Last < log.FirstIndex).ToArray())
+        {
+            if (!live.In(file.First, file.Last).Any())
+            {
+                log.Recycle(file.Name, file.Bytes);
+                bodies.Remove(file);
+                files.SyncFolder();
+                yield return 0;
+            }
         }
     }
 
@@ -124,16 +139,6 @@ public sealed class LogCompaction(
             if (first.Last >= log.FirstIndex)
             {
                 yield break;
-            }
-
-            if (liveBytes == 0)
-            {
-                log.Recycle(first.Name, first.Bytes);
-                bodies.Remove(first);
-                files.SyncFolder();
-                at--;
-                yield return 0;
-                continue;
             }
 
             int last = at;

@@ -189,7 +189,7 @@ public sealed class KeptBodiesTests
     }
 
     [Fact]
-    public void A_follower_that_has_lost_a_needed_file_refuses_the_snapshot()
+    public void A_follower_that_has_lost_a_needed_file_refuses_the_snapshot_and_then_keeps_nothing()
     {
         TestCluster cluster = WithOneAway(out TestNode away);
         SnapshotPiece piece = WholeSnapshotOf(cluster.Leader!);
@@ -202,6 +202,8 @@ public sealed class KeptBodiesTests
         disk.Do([new SnapshotPieceWrite(piece)], inputs);
 
         inputs.OfType<SnapshotPieceFailedInput>().ShouldHaveSingleItem().Reason.ShouldContain("do not have all message bodies");
+        disk.Do([new SnapshotPieceWrite(piece)], inputs);
+        inputs.OfType<SnapshotInstalledInput>().ShouldHaveSingleItem();
     }
 
     private static bool Crashes(SimulatedDisk files, int operations, bool losesPower, Action action)

@@ -181,6 +181,23 @@ public sealed class LogCompactionTests
     }
 
     [Fact]
+    public void Dead_body_files_are_deleted_although_an_earlier_file_cannot_be_copied()
+    {
+        var folder = new CompactedLog(new SimulatedDisk(14));
+        folder.Publish(count: 400, bytes: 300);
+        folder.Snapshot();
+        folder.Consume(message => message.Entry.Value > 1);
+        folder.Snapshot();
+        folder.FileNames(".bodies").Length.ShouldBeGreaterThan(5);
+        folder.Disk.CapacityBytes = folder.Disk.UsedBytes;
+
+        folder.Snapshot();
+
+        folder.FileNames(".bodies").Length.ShouldBe(1);
+        folder.RequireComplete();
+    }
+
+    [Fact]
     public void A_segment_is_kept_if_there_is_no_space_for_a_copy()
     {
         var folder = new CompactedLog(new SimulatedDisk(5));

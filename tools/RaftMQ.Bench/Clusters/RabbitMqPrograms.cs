@@ -40,7 +40,7 @@ internal sealed class RabbitMqPrograms(string server, string home, int mapperPor
         Start(Path.GetFileName(server), ["-noinput", "+B", "i"], new()
         {
             // With this variable, the start script replaces itself with the Erlang VM, so the process id stays the same. In this
-            // mode the script omits its usual VM arguments, so another variable passes these arguments.
+            // mode the script omits its usual VM arguments, so the command line has them.
             ["RABBITMQ_ALLOW_INPUT"] = "true",
             ["RABBITMQ_NODENAME"] = name,
             ["RABBITMQ_DIST_PORT"] = $"{distributionPort}",

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using RaftMQ.Amqp.Wire;
 
@@ -26,15 +27,25 @@ internal sealed class AmqpConnection : IDisposable
 
     public AmqpConnection(Uri address)
     {
-        int port = address.Port < 0 ? 5672 : address.Port;
+        bool isTls = address.Scheme == "amqps";
+        int port = address.Port >= 0 ? address.Port : isTls ? 5671 : 5672;
         _name = $"{address.Host}:{port}";
         try
         {
-            _socket.Connect(address.IdnHost, port);
+            if (isTls)
+            {
+                TlsTunnel.Connect(_socket, address.IdnHost, port);
+            }
+            else
+            {
+                _socket.Connect(address.IdnHost, port);
+            }
+
             _socket.Blocking = false;
             Open(address);
         }
-        catch (Exception failure) when (failure is SocketException or BenchFailedException or AmqpException)
+        catch (Exception failure)
+            when (failure is SocketException or IOException or AuthenticationException or BenchFailedException or AmqpException)
         {
             _socket.Dispose();
             throw new BenchFailedException($"cannot connect to {_name}: {failure.Message}");

@@ -136,9 +136,9 @@ internal static class FlowCommand
     }
 
     private static Uri Address(string text) =>
-        Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "amqp", Host.Length: > 0 }
+        Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "amqp" or "amqps", Host.Length: > 0 }
             ? address
-            : throw new BenchFailedException("--url must be like amqp://127.0.0.1:5672; TLS is not supported");
+            : throw new BenchFailedException("--url must be like amqp://127.0.0.1:5672 or amqps://user:password@host");
 
     private static int CountGiven(ParseResult parsed, params Option[] options) =>
         options.Count(option => parsed.GetResult(option) is { Implicit: false });
