@@ -3,7 +3,6 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Node;
 using RaftMQ.Node.Connections;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
