@@ -2,7 +2,9 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Connections;
 using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
@@ -31,8 +33,9 @@ internal static class KestrelHost
             // thread pool, and the replica's thread never writes to a client.
             transport.UnsafePreferInlineScheduling = true;
         });
-        builder.Services.AddSingleton<IConnectionListenerFactory>(
-            services => wrapSockets(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services)));
+        builder.WebHost.UseSockets();
+        builder.Services.Replace(ServiceDescriptor.Singleton<IConnectionListenerFactory>(
+            services => wrapSockets(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services))));
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             foreach (Listener listener in listeners)
@@ -40,6 +43,8 @@ internal static class KestrelHost
                 ListenAddress.Listen(kestrel, listener.Address, listen => configure(listener, listen));
             }
         });
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(
+            new SocketBuffers(blockBytes: MemoryShares.BufferBytes >= HttpLimits.MaxBufferBytes ? 16 * 1024 : 4 * 1024));
         return builder;
     }
 
