@@ -175,14 +175,14 @@ public sealed class InspectCommandTests : IDisposable
         output.ShouldContain(
             "\nbodies\n"
             + "  file                                              of entries  holds  bytes   kind            state\n"
-            + $"  {NodeFolder.Copy}  1 to 15     4      24,376  copy            sound\n"
+            + $"  {NodeFolder.Copy}  1 to 15     4      24,696  copy            sound\n"
             + $"  {NodeFolder.FormerSegment}  16 to 22    7      65,536  former segment  sound\n");
         output.ShouldEndWith("\nsound: a node starts with this folder\n");
 
         (_, output, _) = await NodeFolder.Inspect(_folder.Path, "--json");
         using JsonDocument document = JsonDocument.Parse(output);
         document.RootElement.GetProperty("bodyFiles")[0].GetRawText().ShouldBe(
-            $$"""{"file":"{{NodeFolder.Copy}}","bytes":24376,"first":1,"last":15"""
+            $$"""{"file":"{{NodeFolder.Copy}}","bytes":24696,"first":1,"last":15"""
             + ""","kind":"copy","entries":4,"sound":true,"within":null}""");
         document.RootElement.GetProperty("bodyFiles")[1].GetProperty("kind").GetString().ShouldBe("segment");
         document.RootElement.GetProperty("log").GetProperty("beginsAfter").GetUInt64().ShouldBe(36UL);

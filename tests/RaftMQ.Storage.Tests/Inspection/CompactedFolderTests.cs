@@ -44,7 +44,7 @@ public sealed class CompactedFolderTests
         var whole = new CompactedLog(new SimulatedDisk((ulong)seed), smallSteps);
         int operations = LogCompactionTests.RunRandomOperations(whole, (ulong)seed);
         int nested = 0;
-        for (int crashAt = 10; crashAt < operations; crashAt += 5)
+        for (int crashAt = 10; crashAt < operations; crashAt += 2)
         {
             var disk = new SimulatedDisk((ulong)((seed * 100_000) + crashAt));
             var folder = new CompactedLog(disk, smallSteps);
