@@ -83,7 +83,15 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
     public async Task Refusals_and_failed_logins_are_counted()
     {
         await cluster.SendAsync(3, HttpMethod.Put, "/v1/queues/small", """{"maxMessages":1}""");
-        await Should.ThrowAsync<BrokerUnreachableException>(cluster.ConnectAsync(3, "wrong"));
+
+        // On a busy machine, the client may give up before the node has checked the password.
+        int logins = 1;
+        while ((await Should.ThrowAsync<BrokerUnreachableException>(cluster.ConnectAsync(3, "wrong"))).InnerException
+            is not AuthenticationFailureException)
+        {
+            (++logins).ShouldBeLessThan(5);
+        }
+
         await using IConnection connection = await cluster.ConnectAsync(3);
         await using IChannel channel = await connection.CreateChannelAsync(new(true, true), Stop);
         await channel.BasicPublishAsync("", "small", default, Stop);
@@ -96,10 +104,11 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         [
             "raftmq_refusals_total{network_protocol_name=\"amqp\",error_type=\"queue-full\"} 1",
             "raftmq_refusals_total{network_protocol_name=\"http\",error_type=\"queue-full\"} 1",
-            "raftmq_amqp_errors_total{error_type=\"404\"} 1", "raftmq_logins_failed_total 1",
+            "raftmq_amqp_errors_total{error_type=\"404\"} 1",
             "raftmq_connections{network_protocol_name=\"amqp\"} 1",
         ];
         expected.Except(await cluster.ScrapeAsync(3)).ShouldBeEmpty();
+        (await cluster.ValueAsync(3, "raftmq_logins_failed_total")).ShouldBeInRange(1, logins);
     }
 
     [Fact]
