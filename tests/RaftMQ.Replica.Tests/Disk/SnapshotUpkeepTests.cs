@@ -63,11 +63,14 @@ public sealed class SnapshotUpkeepTests
         TestNode away = cluster.Follower;
         away.Kill();
         cluster.Do(leader.Id, Ask.Publish("passing", "missed"u8));
+        int snapshots = leader.SnapshotsAsked;
         cluster.Pass(ticks: 6_000);
+        leader.SnapshotsAsked.ShouldBe(snapshots);
         away.Start();
         cluster.Until(() => away.Replica.Machine.MessageCount == 1 && away.Replica.IsCaughtUp);
 
         away.Reports.OfType<SnapshotInstalled>().ShouldBeEmpty();
+        cluster.Until(() => leader.SnapshotsAsked > snapshots);
     }
 
     /// <summary>The disk gets only a few steps for each message, so that one snapshot follows the other.</summary>
