@@ -50,12 +50,12 @@ public sealed partial class RaftCore
     /// <see cref="RaftOptions.TailBytes"/> is exceeded.
     /// </summary>
     /// <param name="index">The last applied entry.</param>
-    /// <param name="now">The current log time. Without it, no entry is evicted for its age.</param>
-    public void OnApplied(LogIndex index, LogTime now = default)
+    /// <param name="now">The current log time, which gives the age of the entries.</param>
+    public void OnApplied(LogIndex index, LogTime now)
     {
         var last = LogIndex.Min(index, _durableIndex);
         _log.EvictUpTo(last, _options.TailBytes);
-        _log.EvictUpTo(last, RaftOptions.SmallTailBytes, untilMs: now.Milliseconds - RaftOptions.LargeTailMs);
+        _log.EvictUpTo(last, _options.IdleTailBytes, untilMs: now.Milliseconds - RaftOptions.LargeTailMs);
     }
 
     private void LimitPendingWrites(LogIndex last)

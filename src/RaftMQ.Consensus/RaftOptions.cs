@@ -3,12 +3,12 @@ namespace RaftMQ.Consensus;
 /// <summary>The settings of a <see cref="RaftCore"/>. Times are in ticks.</summary>
 public sealed record RaftOptions
 {
-    /// <summary>The part of <see cref="TailBytes"/> that stays in memory however old its entries are.</summary>
+    /// <summary>The default of <see cref="TailBytes"/> and of <see cref="IdleTailBytes"/>.</summary>
     public const long SmallTailBytes = 8 * 1024 * 1024;
 
     /// <summary>
-    /// How long an entry stays in the rest of the tail, in milliseconds of log time. So only a fast log has a large tail, and an
-    /// idle node releases it.
+    /// How long an entry stays in the tail beyond <see cref="IdleTailBytes"/>, in milliseconds of log time. So only a fast log
+    /// has a large tail, and an idle node releases it.
     /// </summary>
     public const int LargeTailMs = 2_000;
 
@@ -67,10 +67,13 @@ public sealed record RaftOptions
 
     /// <summary>
     /// How many bytes of applied and durable entries are kept in memory for followers that are a little behind. An entry needs
-    /// about 100 bytes besides its payload. Older entries are loaded from disk. Beyond <see cref="SmallTailBytes"/>, an entry is
+    /// about 100 bytes besides its payload. Older entries are loaded from disk. Beyond <see cref="IdleTailBytes"/>, an entry is
     /// kept for <see cref="LargeTailMs"/> at most.
     /// </summary>
     public long TailBytes { get; init; } = SmallTailBytes;
+
+    /// <summary>The part of <see cref="TailBytes"/> that stays in memory however old its entries are.</summary>
+    public long IdleTailBytes { get; init; } = SmallTailBytes;
 
     /// <summary>
     /// The maximum size of a piece of a snapshot in bytes, 1 to <see cref="Messages.InstallSnapshot.MaxDataBytes"/>.

@@ -4,10 +4,13 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>The two workers of a disk, one after the other in one thread.</summary>
-internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubRestTicks = 72_000) : IDisposable
+internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubRestTicks = 72_000, int? stepBytes = null)
+    : IDisposable
 {
     private readonly LogWorker _log = new(files, folder);
-    private readonly ReplicaDisk _disk = new(files, folder) { ScrubRestTicks = scrubRestTicks };
+    private readonly ReplicaDisk _disk = stepBytes is not { } bytes ? new(files, folder) { ScrubRestTicks = scrubRestTicks }
+        : new(files, folder) { SnapshotChunkBytes = bytes, SnapshotStepBytes = bytes, LogBytesPerStep = 2 * bytes };
+
     private readonly List<DiskWork> _logWork = [];
     private readonly List<DiskWork> _diskWork = [];
 

@@ -81,6 +81,9 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
     /// <summary>While held, the disk completes nothing.</summary>
     public bool DiskIsHeld { get; set; }
 
+    /// <summary>The size of a step of a snapshot from the next start on; null for the default.</summary>
+    public int? SnapshotStepBytes { get; set; }
+
     /// <summary>While held, snapshots make no progress.</summary>
     public bool UpkeepIsHeld { get; set; }
 
@@ -99,7 +102,7 @@ internal sealed class TestNode(TestCluster cluster, uint id, ReplicaOptions opti
             files, new NodeId(Id), WalOptions, cluster.DrawId, null, understands: Understands, heap: Heap);
         _identity = folder.Identity;
         _log = folder.Log;
-        _disk = new DiskWorkers(files, folder);
+        _disk = new DiskWorkers(files, folder, stepBytes: SnapshotStepBytes);
         Damage.AddRange(folder.Damage);
         _replica = new QueueReplica(
             options with

@@ -61,6 +61,12 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
     /// <summary>
+    /// How many bytes the log may grow for each step of a snapshot. Default 512 KiB. A large snapshot needs two steps of listing
+    /// for each step of writing, so it ends before the log has grown by six times its size. Smaller only in tests.
+    /// </summary>
+    public int LogBytesPerStep { get; init; } = 512 * 1024;
+
+    /// <summary>
     /// After how many ticks without a write the disk frees the space that it kept for speed. Default 300: with ticks of 50 ms,
     /// 15 seconds. So the snapshot after <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
     /// </summary>
@@ -118,7 +124,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         bool upkeepIsUnderWay = _upkeep.HasWork;
         bool mustWait = _upkeep.MustWait(isTick);
         bool more = Log.PrepareSpares() | (upkeepIsUnderWay && !mustWait);
-        if (!mustWait && _upkeep.Step(SnapshotStepBytes) is { } savedBytes)
+        if (!mustWait && _upkeep.Step(SnapshotStepBytes, LogBytesPerStep) is { } savedBytes)
         {
             if (savedBytes == 0)
             {

@@ -20,11 +20,17 @@ internal sealed class SnapshotUpkeep
     /// <summary>The ticks between two deletions of files that wait for reuse. See <see cref="DeletionPause"/> for why.</summary>
     private const int TicksPerTrim = 4;
 
+    /// <summary>The number of overdue steps that are tolerated. Small snapshots never delay other work.</summary>
+    private const int ToleratedSteps = 64;
+
     private readonly ReplicaFolder _folder;
     private readonly List<(LogPosition Snapshot, LiveBodies Live)> _live = [];
     private readonly DeletionPause _pause = new();
     private IEnumerator<Message>? _toList;
     private long _ticks;
+
+    /// <summary>The <see cref="WriteAheadLog.EndOffset"/> up to which the steps of the current snapshot have kept pace.</summary>
+    private long _pacedOffset;
 
     /// <summary>The value of <see cref="ReleasedUpTo"/> for which a thorough compaction has run, or is running.</summary>
     private LogIndex _thoroughUpTo;
@@ -62,6 +68,7 @@ internal sealed class SnapshotUpkeep
     {
         _live.Add((save.Metadata.Last, new LiveBodies()));
         IsSnapshotUrgent |= save.FreesSpace;
+        _pacedOffset = _folder.Log.EndOffset;
         _toList = save.State.Messages().GetEnumerator();
         Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
     }
@@ -93,27 +100,24 @@ internal sealed class SnapshotUpkeep
     public bool MustWait(bool isTick) =>
         _pause.Update(_folder.Log.DeletedBytes, isTick) && !IsSaving && _folder.Log.Space == WalSpace.Ample;
 
-    /// <summary>Does one small step of writing a snapshot or of compaction.</summary>
-    /// <param name="stepBytes">The number of bytes of a snapshot to write in this step.</param>
+    /// <summary>
+    /// Does one small step of writing a snapshot or of compaction, and more steps if the log has outrun the snapshot. The same
+    /// thread supplies new segments. So a slow disk slows the publishers, and the folder does not grow with the delay.
+    /// </summary>
+    /// <param name="stepBytes">The number of bytes of a snapshot to write in one step.</param>
+    /// <param name="logBytesPerStep">See <see cref="ReplicaDisk.LogBytesPerStep"/>.</param>
     /// <returns>The size of the snapshot if this step completed it; 0 if the disk had no space for it; otherwise null.</returns>
-    public long? Step(int stepBytes)
+    public long? Step(int stepBytes, long logBytesPerStep)
     {
-        // Compaction goes first. With a large backlog one snapshot follows the other, so compaction would never get a turn.
-        bool isUrgent = IsSaving && (IsSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
-        if (_folder.Compaction.IsRunning && !isUrgent)
+        long? savedBytes;
+        do
         {
-            _folder.Compaction.Step();
+            savedBytes = StepOnce(stepBytes);
+            _pacedOffset += logBytesPerStep;
         }
-        else if (_toList is not null)
-        {
-            ListBodies();
-        }
-        else if (IsSaving)
-        {
-            return Save(stepBytes);
-        }
+        while (IsSaving && _folder.Log.EndOffset - _pacedOffset > ToleratedSteps * logBytesPerStep);
 
-        return null;
+        return savedBytes;
     }
 
     /// <summary>Returns the bodies that a snapshot refers to, or null if the snapshot was deleted.</summary>
@@ -153,6 +157,26 @@ internal sealed class SnapshotUpkeep
 
         // The files that the installation has kept may have few or no live bodies.
         Release();
+    }
+
+    private long? StepOnce(int stepBytes)
+    {
+        // Compaction goes first. With a large backlog one snapshot follows the other, so compaction would never get a turn.
+        bool isUrgent = IsSaving && (IsSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
+        if (_folder.Compaction.IsRunning && !isUrgent)
+        {
+            _folder.Compaction.Step();
+        }
+        else if (_toList is not null)
+        {
+            ListBodies();
+        }
+        else if (IsSaving)
+        {
+            return Save(stepBytes);
+        }
+
+        return null;
     }
 
     private void ListBodies()

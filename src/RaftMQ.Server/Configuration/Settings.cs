@@ -148,7 +148,11 @@ internal static class Settings
         Wal("segmentBytes", new WalOptions().SegmentBytes, 1024 * Megabyte, w => w.SegmentBytes,
         (w, v) => w with { SegmentBytes = (int)v }),
         Wal("spareSegments", 1, 16, w => w.SpareSegments, (w, v) => w with { SpareSegments = (int)v }),
-        Wal("tailBytes", 64 * Kilobyte, 1024 * Megabyte, w => w.TailBytes, (w, v) => w with { TailBytes = v }),
+        OfNode("wal.tailBytes", 64 * Kilobyte, 1024 * Megabyte, n => n.Wal.TailBytes, (n, v) => n with
+        {
+            Wal = n.Wal with { TailBytes = v },
+            Replica = n.Replica with { Raft = n.Replica.Raft with { IdleTailBytes = v } },
+        }),
         OfReplica(
             "wal.snapshotAfterBytes", Megabyte, Terabyte, r => r.SnapshotLogBytes, (r, v) => r with { SnapshotLogBytes = v }),
     ];

@@ -71,6 +71,9 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <exception cref="IOException">The free space could not be determined.</exception>
     public long UnusedBytes => (FreeSegments * _options.SegmentBytes) + (_options.SegmentBytes / 16);
 
+    /// <summary>The position of the end of the log, in bytes. Only the difference of two positions has a meaning.</summary>
+    public long EndOffset => ((long)Segments.Last * _options.SegmentBytes) - _bytesLeft;
+
     /// <summary>Disk space that is kept free for the next snapshot, in bytes. Default 0.</summary>
     public long SnapshotBytes
     {

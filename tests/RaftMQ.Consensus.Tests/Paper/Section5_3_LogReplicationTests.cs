@@ -276,7 +276,7 @@ public sealed class Section5_3_LogReplicationTests
             leader.Propose().Outcome.ShouldBe(ProposeOutcome.Proposed);
         }
 
-        leader.Core.OnApplied(leader.Core.CommitIndex);
+        leader.Core.OnApplied(leader.Core.CommitIndex, now: default);
 
         leader.Core.Log.Last.Index.Value.ShouldBeGreaterThan((ulong)Entries);
         leader.Core.Log.FirstInMemory.Value.ShouldBeGreaterThan(20_000UL, "200,000 entries need more than the memory limit");

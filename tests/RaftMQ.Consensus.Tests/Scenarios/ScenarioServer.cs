@@ -99,7 +99,7 @@ internal sealed class ScenarioServer
         {
             _reported.Commit = Core.CommitIndex;
             _cluster.Trace($"{Name} commitIndex {Core.CommitIndex}");
-            Core.OnApplied(Core.CommitIndex);
+            Core.OnApplied(Core.CommitIndex, now: default);
         }
 
         bool mustDrainAgain = _output.Loads.Count > 0 || _output.SnapshotLoads.Count > 0;

@@ -74,12 +74,21 @@ public sealed class SnapshotUpkeepTests
     }
 
     /// <summary>The disk gets only a few steps for each message, so that one snapshot follows the other.</summary>
-    [Fact]
-    public void Compaction_gets_its_turn_although_a_snapshot_is_always_due()
+    [Theory]
+    [InlineData(null)]
+    [InlineData(8)]
+    public void Snapshots_and_compaction_keep_pace_with_the_log_on_a_slow_disk(int? stepBytes)
     {
         var cluster = new TestCluster(seed: 2, nodes: 1, options => options with { SnapshotLogBytes = 1 });
+        cluster[1].SnapshotStepBytes = stepBytes;
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, Ask.Create("passing"));
+        cluster.Do(1, Ask.Create("waiting"));
+        for (int i = 0; i < 200; i++)
+        {
+            cluster.Do(1, Ask.Publish("waiting", "backlog"u8));
+        }
+
         node.UpkeepIsHeld = true;
         int mostSegments = 0;
 

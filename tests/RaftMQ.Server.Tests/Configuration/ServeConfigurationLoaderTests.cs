@@ -40,6 +40,14 @@ public sealed class ServeConfigurationLoaderTests
     }
 
     [Fact]
+    public void A_configured_tail_does_not_shrink_on_an_idle_node()
+    {
+        using var file = new ConfigurationFile(Good[..^1] + """, "wal": {"tailBytes": 50000000}}""");
+
+        file.Load().Configuration.Node.Replica.Raft.IdleTailBytes.ShouldBe(50_000_000);
+    }
+
+    [Fact]
     public void Comments_trailing_commas_and_a_byte_order_mark_are_accepted()
     {
         using var file = new ConfigurationFile("\ufeff/* node */ " + Good[..^1] + ", // end\n}");

@@ -106,7 +106,7 @@ internal sealed class CoreTrio
         Deliver(_output.SendAfterPersist);
         if (_output.CommitIndex is { } commit)
         {
-            member.Core.OnApplied(commit);
+            member.Core.OnApplied(commit, now: default);
         }
 
         return received || _output.HasPersist || _output.CommitIndex is not null;

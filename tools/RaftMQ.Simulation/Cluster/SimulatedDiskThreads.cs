@@ -33,6 +33,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             SnapshotStepBytes = cluster.Plan.Settings.SnapshotStepBytes,
             ScrubStepBytes = cluster.Plan.Settings.ScrubStepBytes,
             ScrubRestTicks = cluster.Plan.Settings.ScrubRestTicks,
+            LogBytesPerStep = cluster.Plan.Settings.LogBytesPerStep,
             IdleTicks = cluster.Plan.Settings.IdleTicks,
         };
         _logThread = new SimulatedDiskThread(process, cluster, random, _logWorker, number: 0);
