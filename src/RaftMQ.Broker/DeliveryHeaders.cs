@@ -24,11 +24,17 @@ public static class DeliveryHeaders
     /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
     /// <param name="origin">How the message came into its queue.</param>
     /// <param name="failures">How many deliveries from this queue have failed.</param>
-    public static FieldTable Of(MessageProperties published, Origin? origin, int failures)
+    /// <param name="streamOffset">The offset of a message from a stream.</param>
+    public static FieldTable Of(MessageProperties published, Origin? origin, int failures, long? streamOffset = null)
     {
         FieldTable own = published.Headers ?? default;
         long deliveries = failures > 0 ? failures : origin?.EarlierDeliveries ?? 0;
         List<KeyValuePair<string, object?>> added = deliveries > 0 ? [new("x-delivery-count", deliveries)] : [];
+        if (streamOffset is not null)
+        {
+            added.Add(new(Streams.StreamArguments.Offset, streamOffset));
+        }
+
         if (origin is { Deaths.Count: > 0 })
         {
             long keyBytes = ((List<Field>)[.. own]).Where(RoutingHeaders.IsKeyList).Sum(list => list.Value.Length);

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Requests;
@@ -67,6 +68,14 @@ public sealed partial class MessageBroker
     internal LoginTokens LoginTokens { get; }
 
     internal ScanLimiter Scans { get; } = new();
+
+    /// <summary>
+    /// Limits the stream readers that read at the same time. One message can wake thousands of readers, and their reads must not
+    /// fill the replica's thread or the memory.
+    /// </summary>
+    internal Turns StreamReads { get; } = new(16, 12);
+
+    internal StreamGaps StreamGaps { get; } = new();
 
     /// <summary>
     /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000

@@ -157,8 +157,23 @@ public static class Outcomes
         Refusal.NoSuchToken => new Problem(Reason.NoSuchToken),
         Refusal.TooManyAccounts => new Problem(Reason.TooManyAccounts, $"{reply.Limit}") { Limit = reply.Limit },
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
+        Refusal.InvalidGroup => Problem.Of(
+            Reason.BadValue, $"the header {MessageGroup.Header} names no group", "use a text of 1 to 255 bytes, not a number"),
+        Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\"") { Queue = queue },
+        Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\"") { Queue = queue },
+        Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
+        Refusal.OffsetAfterEnd => Problem.Of(
+            Reason.BadValue, $"the offset is after the end of \"{queue}\"", $"use 0 to {reply.Limit}"),
+        Refusal.FixedSetting => FixedSetting(reply.Setting),
         _ => new Problem(Reason.Internal),
     };
+
+    /// <summary>Creates the <see cref="Problem"/> for a setting that the type of a queue does not allow.</summary>
+    public static Problem FixedSetting(QueueSetting setting) => setting == QueueSetting.Stream
+        ? Problem.Of(Reason.BadValue, "the setting stream is fixed when a queue is created", "create another queue")
+        : Problem.Of(
+            Reason.BadValue, $"a stream does not have the setting {SettingText.NameOf(setting)}",
+            $"use only {string.Join(", ", SettingTable.Rows.Where(row => row.IsOfStreams).Select(row => row.Name))}");
 
     private static Problem LimitReached(in RequestResult reply)
     {

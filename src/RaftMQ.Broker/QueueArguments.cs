@@ -27,7 +27,7 @@ public static class QueueArguments
         {
             List<Field> others = [.. arguments];
             others.RemoveAll(field => new Utf8Text(field.Name) == Utf8Text.Of(TypeArgument));
-            string implied = NameOf(defaultType == QueueType.Quorum && property is null ? QueueType.Quorum : QueueType.Classic);
+            string implied = NameOf(defaultType != QueueType.Native && property is null ? defaultType : QueueType.Classic);
             arguments = FieldTable.Join([.. others, .. FieldTable.Of([new(TypeArgument, implied)])]);
         }
 
@@ -36,8 +36,9 @@ public static class QueueArguments
         RequireSize(arguments, QueueDeclaration.MaxArgumentBytes, $"queue '{name}'");
         var declaration = QueueDeclaration.Of(type, arguments, flags.Durable && flags.Owner == 0, flags.AutoDelete);
         fault = declaration.Fault() is var (argument, advice) ? $"invalid arg '{argument}' for queue '{name}': {advice}"
-            : type == QueueType.Quorum && property is not null
-                ? $"invalid property '{property}' for queue '{name}': a quorum queue is durable, and not exclusive or auto-delete"
+            : type != QueueType.Classic && property is not null
+                ? $"invalid property '{property}' for queue '{name}': "
+                    + $"a {NameOf(type)} queue is durable, and not exclusive or auto-delete"
             : null;
         return declaration;
     }
@@ -50,7 +51,8 @@ public static class QueueArguments
             : null;
 
     /// <summary>The name of a queue type for RabbitMQ's clients. They see a native queue as a quorum queue.</summary>
-    public static string NameOf(QueueType type) => type == QueueType.Classic ? "classic" : "quorum";
+    public static string NameOf(QueueType type) =>
+        type == QueueType.Classic ? "classic" : type == QueueType.Stream ? "stream" : "quorum";
 
     /// <summary>Parses the name of a queue type.</summary>
     /// <exception cref="ProblemException">The type is not supported. The error text begins with
@@ -59,8 +61,8 @@ public static class QueueArguments
     {
         "classic" => QueueType.Classic,
         "quorum" => QueueType.Quorum,
-        "stream" => throw Refused($"{what}: streams are not supported", "use classic or quorum"),
-        _ => throw Refused($"{what}: unsupported queue type", "use classic or quorum"),
+        "stream" => QueueType.Stream,
+        _ => throw Refused($"{what}: unsupported queue type", "use classic, quorum or stream"),
     };
 
     /// <summary>The first field with this name, or null.</summary>

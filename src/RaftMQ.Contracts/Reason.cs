@@ -36,6 +36,19 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "single-active-consumer", 409, "only subscribed consumers get messages from this queue",
         "subscribe, or set singleActiveConsumer to false with PATCH /v1/queues/{queue}");
 
+    /// <summary>The request would remove or move messages of a stream.</summary>
+    public static readonly Reason IsStream = new(
+        "is-stream", 409, "the queue is a stream, which keeps its messages",
+        "read it with POST /v1/queues/{queue}/read, raftmq read or basic.consume");
+
+    /// <summary>The request needs a stream.</summary>
+    public static readonly Reason NotStream = new(
+        "not-a-stream", 409, "the queue is not a stream", "receive its messages, or create a queue with the setting stream");
+
+    /// <summary>The stream stores no offset for this reader.</summary>
+    public static readonly Reason NoSuchOffset = new(
+        "no-such-offset", 404, "no offset is stored for this reader", "GET /v1/queues/{queue}/offsets lists the readers");
+
     /// <summary>The queue has no ready message.</summary>
     public static readonly Reason Empty = new("empty", 404, "the queue has no messages", "ask again later");
 

@@ -12,6 +12,7 @@ using RaftMQ.Http.OpenApi;
 using RaftMQ.Http.Policies;
 using RaftMQ.Http.Queues;
 using RaftMQ.Http.Status;
+using RaftMQ.Http.Streams;
 using RaftMQ.Http.Users;
 using RaftMQ.Http.VirtualHosts;
 using RaftMQ.Http.WebConsole;
@@ -58,6 +59,7 @@ public static class HttpApi
         PublishEndpoints.Map(routes);
         ReceiveEndpoints.Map(routes);
         SettleEndpoints.Map(routes);
+        StreamEndpoints.Map(routes);
         ExchangeEndpoints.Map(routes);
         BindingEndpoints.Map(routes);
         PolicyEndpoints.Map(routes);

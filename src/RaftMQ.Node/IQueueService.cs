@@ -71,6 +71,9 @@ public interface IQueueService
     ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
 
+    /// <inheritdoc cref="PendingAppend"/>
+    ValueTask<RequestOutcome> WaitForAppendAsync(uint stream, long nextOffset, int waitMs, CancellationToken cancellation);
+
     /// <summary>
     /// Changes the members of the cluster, or its leader. Only the leader accepts a change. The task ends when the first step of
     /// the change is committed, or at the request timeout. The current leader, or a later leader, completes the remaining steps.

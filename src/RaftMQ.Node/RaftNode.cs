@@ -161,6 +161,11 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         PostLimitedAsync(new PendingMessages(find, isLocal), 0, cancellation);
 
     /// <inheritdoc/>
+    public ValueTask<RequestOutcome> WaitForAppendAsync(
+        uint stream, long nextOffset, int waitMs, CancellationToken cancellation) =>
+        PostAsync(new PendingAppend(stream, nextOffset, waitMs), cancellation);
+
+    /// <inheritdoc/>
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
         PostAsync(new PendingChange(change), cancellation);
 

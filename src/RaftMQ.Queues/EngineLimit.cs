@@ -59,4 +59,7 @@ public enum EngineLimit : byte
 
     /// <summary><see cref="EngineLimits.MaxWorkPerEntry"/>.</summary>
     MaxWorkPerEntry = 18,
+
+    /// <summary><see cref="EngineLimits.MaxOffsets"/>.</summary>
+    MaxOffsets = 19,
 }

@@ -28,7 +28,7 @@ public sealed record EngineLimits
     public const long Highest = 1L << 53;
 
     /// <summary>The last member of <see cref="EngineLimit"/>.</summary>
-    internal const EngineLimit Last = EngineLimit.MaxWorkPerEntry;
+    internal const EngineLimit Last = EngineLimit.MaxOffsets;
 
     private const int HighestMaxQueues = 1_000_000;
     private const int HighestMaxKeys = 64_000_000;
@@ -95,6 +95,9 @@ public sealed record EngineLimits
     /// <summary>The maximum number of bindings of all exchanges together. Default 100,000.</summary>
     public int MaxBindings { get; init; } = 100_000;
 
+    /// <summary>The maximum number of stored offsets of all streams together. Default 50,000.</summary>
+    public int MaxOffsets { get; init; } = 50_000;
+
     /// <summary>The maximum number of policies. Default and highest value 1,000.</summary>
     public int MaxPolicies { get; init; } = HighestMaxPolicies;
 
@@ -144,6 +147,7 @@ public sealed record EngineLimits
         EngineLimit.MaxExchanges => MaxExchanges,
         EngineLimit.MaxBindings => MaxBindings,
         EngineLimit.MaxPolicies => MaxPolicies,
+        EngineLimit.MaxOffsets => MaxOffsets,
         EngineLimit.MaxMemoryBytes => MaxMemoryBytes,
         EngineLimit.MaxWorkPerRequest => MaxWorkPerRequest,
         EngineLimit.MaxWorkPerEntry => MaxWorkPerEntry,
@@ -153,8 +157,8 @@ public sealed record EngineLimits
     /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => limit switch
     {
-        EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings =>
-            new ValueRange(0, HighestMaxQueues),
+        EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings
+            or EngineLimit.MaxOffsets => new ValueRange(0, HighestMaxQueues),
         EngineLimit.MaxMessageBytes => new ValueRange(0, MessageContent.MaxBodyBytes),
         EngineLimit.MaxPolicies => new ValueRange(0, HighestMaxPolicies),
         EngineLimit.MaxKeys => new ValueRange(0, HighestMaxKeys),
@@ -187,6 +191,7 @@ public sealed record EngineLimits
         EngineLimit.MaxMessages => this with { MaxMessages = value },
         EngineLimit.MaxExchanges => this with { MaxExchanges = (int)value },
         EngineLimit.MaxBindings => this with { MaxBindings = (int)value },
+        EngineLimit.MaxOffsets => this with { MaxOffsets = (int)value },
         EngineLimit.MaxPolicies => this with { MaxPolicies = (int)value },
         EngineLimit.MaxMemoryBytes => this with { MaxMemoryBytes = value },
         EngineLimit.MaxWorkPerRequest => this with { MaxWorkPerRequest = (int)value },

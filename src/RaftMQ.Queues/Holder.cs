@@ -2,7 +2,7 @@ namespace RaftMQ.Queues;
 
 /// <summary>
 /// The ids that say who holds a message. The holder is a consumer, a receive request without a consumer, or the queue itself. The
-/// queue has five ids, one for each reason to hold a message. The id of a consumer is (run &lt;&lt; 32 | id within the run). Run
+/// queue has six ids, one for each reason to hold a message. The id of a consumer is (run &lt;&lt; 32 | id within the run). Run
 /// ids begin at 1, so a consumer id never equals one of the queue's ids.
 /// </summary>
 public static class Holder
@@ -13,20 +13,23 @@ public static class Holder
     /// <summary>The message has failed often. It waits for an idle consumer, so that it is delivered alone.</summary>
     public const ulong Isolated = 2;
 
+    /// <summary>The message waits, because its group has as many active messages as the queue allows.</summary>
+    public const ulong Blocked = 3;
+
     /// <summary>The message is parked: it has failed too often and waits for a redrive.</summary>
-    public const ulong Parked = 3;
+    public const ulong Parked = 4;
 
     /// <summary>
     /// The message is a dead letter that has not been sent yet. The message waits for free space, for earlier dead letters, or
     /// for its headers to be read from the log. Users see the message as delayed.
     /// </summary>
-    public const ulong DeadLetter = 4;
+    public const ulong DeadLetter = 5;
 
     /// <summary>
     /// The message is a dead letter that found no queue with space, and is retried at its deadline
     /// (<see cref="DeadLetterStrategy.AtLeastOnce"/>). Users see it as delayed.
     /// </summary>
-    public const ulong Retried = 5;
+    public const ulong Retried = 6;
 
     private const ulong ReceiveBit = 1UL << 63;
     private const int PlaceBits = 10;

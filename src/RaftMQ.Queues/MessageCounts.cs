@@ -23,6 +23,9 @@ public readonly record struct MessageCounts
     /// <summary>Messages whose delay has not ended.</summary>
     public long Delayed { get; init; }
 
+    /// <summary>Messages that wait for other messages of their group.</summary>
+    public long Blocked { get; init; }
+
     /// <summary>Messages that wait for a redrive.</summary>
     public long Parked { get; init; }
 
@@ -47,6 +50,7 @@ public readonly record struct MessageCounts
         Ready = Ready + other.Ready,
         Held = Held + other.Held,
         Delayed = Delayed + other.Delayed,
+        Blocked = Blocked + other.Blocked,
         Parked = Parked + other.Parked,
         Bytes = Bytes + other.Bytes,
         Delivered = Delivered + other.Delivered,

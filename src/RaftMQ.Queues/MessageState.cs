@@ -14,4 +14,10 @@ public enum MessageState
 
     /// <summary>The message waits for a redrive.</summary>
     Parked,
+
+    /// <summary>The message waits for other messages of its group.</summary>
+    Blocked,
+
+    /// <summary>Only selects messages: those that blocked messages wait for. Each of them is ready, held or delayed.</summary>
+    Blocking,
 }

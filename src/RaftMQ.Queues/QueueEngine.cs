@@ -227,6 +227,19 @@ public sealed partial class QueueEngine
     /// <summary>The queue with this name, or null.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
+    /// <summary>The stream with this name; null if the queue is missing or is no stream.</summary>
+    public StreamView? FindStream(QueueName name) => FindStream(_state.Queues.Find(name)?.Id ?? 0);
+
+    /// <summary>The stream with this id; null if the queue is missing or is no stream.</summary>
+    public StreamView? FindStream(uint id) =>
+        _state.Queues.Find(id) is { IsStream: true } queue ? new StreamView(queue, _state.NowMs) : null;
+
+    /// <summary>Whether any message in the queue with this id has a group.</summary>
+    public bool HasGroups(uint id) => _state.Queues.Find(id)?.Messages.Groups is { Count: > 0 };
+
+    /// <summary>The group of the message at a position; null if the message has no group.</summary>
+    public GroupMember? GroupOf(QueueName name, ulong position) => _state.Queues.Find(name)?.Messages.Groups?.Find(position);
+
     /// <summary>The name of the queue with this id, or null if the queue does not exist.</summary>
     public QueueName? NameOf(uint id) => _state.Queues.Find(id)?.Name;
 

@@ -41,8 +41,15 @@ public sealed record QueueInfo(
     /// <summary>Messages that have failed often and wait for an idle consumer.</summary>
     public long Isolated { get; init; }
 
+    /// <summary>Messages that wait for other messages of their group.</summary>
+    public long Blocked { get; init; }
+
     /// <summary>Messages that have failed too often and wait for a redrive.</summary>
     public long Parked { get; init; }
+
+    /// <summary>The offsets of the oldest stored message and of the next message; null unless the queue is a stream.</summary>
+    public (long First, long Next)? Offsets =>
+        Settings.IsStream ? ((long)NextSequence - 1 - Ready, (long)NextSequence - 1) : null;
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }

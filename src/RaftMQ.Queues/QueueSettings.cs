@@ -43,7 +43,7 @@ public sealed record QueueSettings
     public long DeduplicationWindowMs { get; init; }
 
     /// <summary>
-    /// The maximum number of waiting (ready, delayed and isolated) messages. Null means no limit. Default null.
+    /// The maximum number of waiting (ready, delayed, isolated and blocked) messages. Null means no limit. Default null.
     /// </summary>
     public long? MaxMessages { get; init; }
 
@@ -93,6 +93,17 @@ public sealed record QueueSettings
     /// </summary>
     public long? ConsumerTimeoutMs { get; init; }
 
+    /// <summary>
+    /// The maximum number of active messages of one group; the others are blocked. 1 gives strict order. Default 0, no groups.
+    /// </summary>
+    public int MaxPerGroup { get; init; }
+
+    /// <summary>Whether a message without <see cref="MessageGroup.Header"/> has its routing key as its group.</summary>
+    public bool GroupByRoutingKey { get; init; }
+
+    /// <summary>Whether the messages stay after they are read. This never changes for a queue.</summary>
+    public bool IsStream => Type == QueueType.Stream;
+
     /// <summary>The value of one setting, as <see cref="SettingRow"/> describes it. Null for the dead-letter target.</summary>
     public long? this[QueueSetting setting] => SettingTable.Of(setting).Get(this);
 
@@ -102,9 +113,11 @@ public sealed record QueueSettings
             ? SettingTable.Of(setting).Range : ValueRange.Empty;
 
     /// <summary>
-    /// The first setting that differs in <paramref name="other"/>, or <see cref="QueueSetting.None"/>. The type is not compared.
+    /// The first setting that differs in <paramref name="other"/>, or <see cref="QueueSetting.None"/>. Of the type, only
+    /// <see cref="IsStream"/> is compared.
     /// </summary>
-    internal QueueSetting FirstDifference(QueueSettings other) => SettingTable.Rows.FirstOrDefault(row =>
-        row.Setting == QueueSetting.DeadLetters ? DeadLetters != other.DeadLetters : row.Get(this) != row.Get(other))?.Setting
+    internal QueueSetting FirstDifference(QueueSettings other) => IsStream != other.IsStream ? QueueSetting.Stream
+        : SettingTable.Rows.FirstOrDefault(row =>
+            row.Setting == QueueSetting.DeadLetters ? DeadLetters != other.DeadLetters : row.Get(this) != row.Get(other))?.Setting
         ?? QueueSetting.None;
 }

@@ -11,6 +11,9 @@ public enum QueueType : byte
 
     /// <summary>Behaves like a quorum queue of RabbitMQ 4.2.</summary>
     Quorum = 2,
+
+    /// <summary>Keeps its messages after they are read (docs/decisions/0052). Any protocol can create a stream.</summary>
+    Stream = 3,
 }
 
 /// <summary>Which returns of a delivered message count as failures. The numbers are part of the log format.</summary>

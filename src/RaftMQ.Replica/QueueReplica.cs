@@ -259,6 +259,9 @@ public sealed class QueueReplica
             case RequestInput { Request: PendingOperation operation }:
                 _requests.Start(operation);
                 break;
+            case RequestInput { Request: PendingAppend poll }:
+                _requests.Start(poll);
+                break;
             case RequestInput { Request: PendingChange change }:
                 _membership.Start(change);
                 break;

@@ -235,6 +235,7 @@ internal sealed class AmqpChannel
         await _publishes.Publisher.FlushAsync();
         _publishes.Publisher.Complete();
         Settlements.Send();
+        await Settlements.EndStreamsAsync();
         await Session.WaitForDeadLettersAsync();
     }
 

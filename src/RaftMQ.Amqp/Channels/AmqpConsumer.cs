@@ -29,7 +29,7 @@ internal sealed class AmqpConsumer : IConsumer
     public AmqpConsumer(AmqpChannel channel, string tag)
     {
         (Channel, Tag, EncodedTag) = (channel, tag, FrameWriter.Encode(tag));
-        Subscription = channel.Session.CreateSubscription(this);
+        Subscription = channel.Session.CreateSubscription(this, channel.Settlements);
     }
 
     public AmqpChannel Channel { get; }
@@ -129,7 +129,7 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        Channel.Unsettled.Add(delivery.Queue, new(delivery.Position, delivery.Message.DeliveryCount), isRemembered: !NeedsNoAck);
+        Channel.Unsettled.Add(delivery.Queue, Subscription.ReceiptOf(delivery), isRemembered: !NeedsNoAck);
 }
 
 /// <summary>

@@ -1,5 +1,6 @@
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
+using RaftMQ.Broker.Consumers;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 
@@ -95,8 +96,9 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         // The queue name is left empty: each receipt comes with the id of its queue, and no error text needs the name.
         Settlement[] settlements =
         [
-            .. _settled.GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group => new Settlement(
-                default, group.Key.Outcome, [.. group.Select(settled => (group.Key.Queue, settled.Message.Receipt))])),
+            .. _settled.Where(settled => !Settlements.IsOfStream(settled.Message.Receipt))
+                .GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group => new Settlement(
+                    default, group.Key.Outcome, [.. group.Select(settled => (group.Key.Queue, settled.Message.Receipt))])),
         ];
         if (_settled.Count > BrokerSession.MaxTransactionReceipts || settlements.Length > BrokerSession.MaxTransactionParts)
         {
@@ -109,6 +111,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         NewMessage[] messages = [.. _publishes];
         if (settlements.Length + messages.Length == 0)
         {
+            OnCommitted();
             return;
         }
 
@@ -117,7 +120,7 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
         IEnumerable<Utf8Text> exchanges = messages.Select(message => new Utf8Text(message.Content.Exchange)).Distinct();
         PublishResult[] results = await channel.Connection.ExecuteAsync(
             channel.Session.CommitAsync(settlements, optional), $"exchange '{string.Join("' or '", exchanges)}'");
-        Clear();
+        OnCommitted();
         foreach ((NewMessage message, PublishResult result) in messages.Zip(results))
         {
             if (message.MustRoute && result.Queues == 0)
@@ -125,6 +128,20 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
                 channel.Return(message.Content);
             }
         }
+    }
+
+    /// <summary>Settles the messages of streams, which the engine does not track, and begins the next transaction.</summary>
+    private void OnCommitted()
+    {
+        foreach ((SettleOutcome outcome, UnsettledMessage message) in _settled)
+        {
+            if (Settlements.IsOfStream(message.Receipt))
+            {
+                channel.Settlements.Add(message.Queue, outcome, message.Receipt);
+            }
+        }
+
+        Clear();
     }
 
     private void Reserve(long bytes)

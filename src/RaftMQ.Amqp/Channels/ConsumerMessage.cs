@@ -57,7 +57,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
-    private Receipt Receipt => new(_delivery.Position, _delivery.Message.DeliveryCount);
+    private Receipt Receipt => consumer.Subscription.ReceiptOf(_delivery);
 
     /// <summary>The memory that <see cref="Keep"/> uses.</summary>
     public static int BytesToKeep(ReadOnlyMemory<byte> payload) =>
@@ -134,6 +134,12 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         if (!HasPayload)
         {
+            if (_delivery.IsOfStream)
+            {
+                // The retention of the stream was faster. Only this node knows that the message occupies the prefetch.
+                consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Discard, Receipt);
+            }
+
             return false;
         }
 
@@ -147,7 +153,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         frames.ShortBytes((origin is null ? content.RoutingKey : origin.RoutingKey.Bytes).Span);
         frames.EndFrame();
         ReadOnlyMemory<byte> properties =
-            PropertyBytes.Delivered(content.Properties, _delivery.Origin, _delivery.Message.Failures);
+            PropertyBytes.Delivered(content.Properties, _delivery.Origin, _delivery.Message.Failures, _delivery.StreamOffset);
         frames.ContentHeader(consumer.Channel.Number, properties.Span, content.Body.Length);
         MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
         return true;

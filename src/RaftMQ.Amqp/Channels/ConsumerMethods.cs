@@ -3,6 +3,7 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.Consumers;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
@@ -117,8 +118,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
-        (QueueName queue, string tag, byte flags, long? priority, FieldTable arguments) = ReadConsume(payload);
-        tag = tag.Length > 0 ? tag : $"amq.ctag-{channel.Session.NextId()}";
+        (QueueName queue, string ownTag, byte flags, long? priority, FieldTable arguments) = ReadConsume(payload);
+        string tag = ownTag.Length > 0 ? ownTag : $"amq.ctag-{channel.Session.NextId()}";
         if (queue.ToString() == DirectReplies.QueueName)
         {
             BeginReplies(tag, flags);
@@ -146,6 +147,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
                 $"queue '{queue}' in vhost '{channel.Session.VirtualHost.Name}' does not support global qos; turn global off");
         }
 
+        StreamArguments stream = await ReadStreamArgumentsAsync(queue, arguments, ownTag);
         var consumer = new AmqpConsumer(channel, tag)
         {
             Queue = queue,
@@ -154,10 +156,15 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             IsExclusive = (flags & Exclusive) != 0,
             Arguments = arguments,
         };
-        await SubscribeAsync(consumer, priority.Value);
+        await SubscribeAsync(consumer, priority.Value, stream);
     }
 
-    private async Task SubscribeAsync(AmqpConsumer consumer, long priority)
+    private async ValueTask<StreamArguments> ReadStreamArgumentsAsync(QueueName queue, FieldTable arguments, string tag) =>
+        StreamArguments.FirstIn(arguments) is not { } name ? StreamArguments.None
+        : (await queues.RequireAsync(queue)).Settings.IsStream ? StreamArguments.Read(queue, arguments, tag)
+        : throw new AmqpException(ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': it is no stream");
+
+    private async Task SubscribeAsync(AmqpConsumer consumer, long priority, StreamArguments stream)
     {
         lock (_consumers)
         {
@@ -168,7 +175,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         try
         {
             Prefetch prefetch = consumer.UsePrefetchCount(PrefetchOfEach);
-            await consumer.Subscription.StartAsync(consumer.Queue, prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck);
+            await consumer.Subscription.StartAsync(
+                consumer.Queue, prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
         }
         catch (ProblemException refused)
         {

@@ -174,7 +174,8 @@ internal sealed class PublishMethods : IPublishListener
         AmqpConnection connection = _channel.Connection;
         RefusalCounters.RecordAmqpPublish(problem.Reason);
         if (problem.Refusal
-            is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge or Refusal.TooMuchWork)
+            is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge or Refusal.TooMuchWork
+            or Refusal.InvalidGroup)
         {
             string what = $"exchange '{Encoding.UTF8.GetString(message.Exchange.Span)}'";
             _channel.Close(connection.RefusalOf(problem, what), AmqpMethod.BasicPublish);

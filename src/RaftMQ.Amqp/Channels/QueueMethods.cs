@@ -72,7 +72,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             channel.Reply(AmqpMethod.QueueDeclareOk, writer =>
             {
                 writer.ShortBytes(name.Utf8.Span);
-                writer.Long((uint)Math.Min((queue?.Ready + queue?.Isolated) ?? 0, uint.MaxValue));
+                writer.Long((uint)Math.Min((queue?.Ready + queue?.Isolated + queue?.Blocked) ?? 0, uint.MaxValue));
                 writer.Long((uint)(isPseudoQueue ? 1 : queue is null ? 0 : ConsumerCountOf(queue)));
             });
         }

@@ -72,6 +72,7 @@ internal static class Refusals
             $"inequivalent arg {ArgumentOf(problem)}for {what}; raftmq queue set changes settings"),
         Refusal.SingleActiveConsumer => new(
             ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
+        Refusal.IsStream => new(ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, a stream; use basic.consume"),
         Refusal.StaleReceipt => new(
             ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
         Refusal.TooManyRoutedMessages => new(

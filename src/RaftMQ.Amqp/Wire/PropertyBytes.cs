@@ -24,15 +24,17 @@ internal static class PropertyBytes
             : properties;
 
     /// <summary>The properties of a message as its consumer receives them. Invalid properties stay unchanged.</summary>
-    public static ReadOnlyMemory<byte> Delivered(ReadOnlyMemory<byte> properties, Origin? origin, int failures)
+    public static ReadOnlyMemory<byte> Delivered(
+        ReadOnlyMemory<byte> properties, Origin? origin, int failures, long? streamOffset = null)
     {
-        if (!DeliveryHeaders.MayChange(origin, failures) || !MessageProperties.TryRead(properties, out MessageProperties read))
+        bool mayChange = streamOffset is not null || DeliveryHeaders.MayChange(origin, failures);
+        if (!mayChange || !MessageProperties.TryRead(properties, out MessageProperties read))
         {
             return properties;
         }
 
         properties = origin is { Deaths.Count: > 0 } ? With(properties, Expiration, []) : properties;
-        return With(properties, Headers, DeliveryHeaders.Of(read, origin, failures).Encoded.Span);
+        return With(properties, Headers, DeliveryHeaders.Of(read, origin, failures, streamOffset).Encoded.Span);
     }
 
     /// <param name="properties">Valid properties; empty for none.</param>

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.ObjectPool;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 
@@ -27,6 +29,13 @@ public sealed class Settlements
     /// <summary>The number of acknowledgements that may still linger, and the task of the last of them.</summary>
     private (int Count, Task Done) _lingering = (0, Task.CompletedTask);
 
+    /// <summary>
+    /// The cursors of streams, by a negative id. The engine knows no delivery from a stream, so its receipt has this id instead
+    /// of a delivery count. The table is replaced for each change, and is read without a lock.
+    /// </summary>
+    private ImmutableDictionary<int, StreamCursor> _cursors = [];
+    private int _lastCursor;
+
     internal Settlements(BrokerSession session) => _session = session;
 
     /// <summary>
@@ -38,9 +47,18 @@ public sealed class Settlements
     /// <summary>Completes when the acknowledgements that may still linger are stored.</summary>
     public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
 
+    /// <summary>Whether a receipt is from a stream. Only <see cref="Add"/> can settle it; a transaction cannot.</summary>
+    public static bool IsOfStream(Receipt receipt) => receipt.DeliveryCount < 0;
+
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
     public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
     {
+        if (IsOfStream(receipt))
+        {
+            _cursors.GetValueOrDefault(receipt.DeliveryCount)?.Settle(StreamView.OffsetOf(receipt.Position), outcome);
+            return;
+        }
+
         lock (_gate)
         {
             if (!_byQueue.TryGetValue(queue, out Group? group))
@@ -78,6 +96,30 @@ public sealed class Settlements
             _byQueue.TrimExcess(KeptCapacity);
         }
     }
+
+    /// <summary>Stops all deliveries from streams, and stores the offsets of named readers. Call this at the end.</summary>
+    public Task EndStreamsAsync() =>
+        Task.WhenAll(Interlocked.Exchange(ref _cursors, []).Values.Select(cursor => cursor.StopAsync()));
+
+    /// <summary>
+    /// Returns the id for the receipts of a new cursor. A stopped cursor gets its late settlements only until this call, so the
+    /// table stays bounded. Only the reader of the connection calls this method.
+    /// </summary>
+    internal int Register(StreamCursor cursor)
+    {
+        _cursors = _cursors.RemoveRange(_cursors.Where(each => each.Value.IsStopped).Select(each => each.Key));
+        do
+        {
+            _lastCursor = (_lastCursor + 1) | int.MinValue;
+        }
+        while (!ImmutableInterlocked.TryAdd(ref _cursors, _lastCursor, cursor));
+
+        return _lastCursor;
+    }
+
+    /// <summary>Stores the late acknowledgements of cancelled readers, so that a new reader does not repeat them.</summary>
+    internal Task StoreStoppedAsync() =>
+        Task.WhenAll(_cursors.Values.Where(cursor => cursor.IsStopped).Select(cursor => cursor.StoreAsync()));
 
     private void Send(uint queue, Group group, int maxLingering)
     {

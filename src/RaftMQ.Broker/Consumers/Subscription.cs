@@ -1,3 +1,4 @@
+using RaftMQ.Broker.Streams;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -7,18 +8,21 @@ namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
 /// Pushes the messages of one queue to a consumer. Creating and starting are separate steps, because the first delivery may
-/// arrive before <see cref="StartAsync"/> returns.
+/// arrive before <see cref="StartAsync"/> returns. The engine makes the deliveries of a queue, and a
+/// <see cref="StreamCursor"/> makes those of a stream.
 /// </summary>
 public sealed class Subscription
 {
     private readonly BrokerSession _session;
     private readonly IConsumer _consumer;
+    private readonly Settlements _settlements;
     private Target _target;
+    private int _cursorId;
     private Task? _stopping;
 
-    internal Subscription(BrokerSession session, IConsumer consumer)
+    internal Subscription(BrokerSession session, IConsumer consumer, Settlements settlements)
     {
-        (_session, _consumer) = (session, consumer);
+        (_session, _consumer, _settlements) = (session, consumer, settlements);
         _target = new Target(session, consumer);
     }
 
@@ -29,10 +33,14 @@ public sealed class Subscription
     /// <param name="priority">Consumers with a higher priority are served first.</param>
     /// <param name="isExclusive">Whether the queue may have no other consumer.</param>
     /// <param name="autoAck">Whether the protocol accepts each message for the client.</param>
+    /// <param name="stream">Applies only if the queue is a stream.</param>
     /// <exception cref="ProblemException">The request was refused. The subscription cannot be used any more.</exception>
-    public async Task StartAsync(QueueName queue, Prefetch prefetch, long priority, bool isExclusive, bool autoAck = false)
+    public async Task StartAsync(
+        QueueName queue, Prefetch prefetch, long priority, bool isExclusive, bool autoAck, StreamArguments stream)
     {
-        while (true)
+        await _settlements.StoreStoppedAsync();
+        Subscribed? subscribed = null;
+        while (subscribed is null)
         {
             var subscribe = new Subscribe(queue, _target.Id, _session.Id, prefetch.Messages)
             {
@@ -44,8 +52,7 @@ public sealed class Subscription
             };
             try
             {
-                await _session.ExecuteForConsumerAsync(subscribe, $"{queue}", _target);
-                return;
+                subscribed = (await _session.ExecuteForConsumerAsync(subscribe, $"{queue}", _target)).Reply.Subscribed;
             }
             catch (ProblemException refused)
             {
@@ -58,31 +65,55 @@ public sealed class Subscription
                 _target = new Target(_session, _consumer);
             }
         }
+
+        if (subscribed is { NextOffset: not null } ofStream)
+        {
+            await StartCursorAsync(queue, ofStream, stream, prefetch);
+        }
     }
+
+    /// <summary>The receipt by which <see cref="Settlements"/> settles a delivery of this subscription.</summary>
+    public Receipt ReceiptOf(in Delivery delivery) =>
+        new(delivery.Position, delivery.IsOfStream ? _cursorId : delivery.Message.DeliveryCount);
 
     /// <summary>Changes the prefetch. Does nothing if the queue was deleted.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
-    public ValueTask SetPrefetchAsync(Prefetch prefetch) =>
-        ExecuteIfSubscribedAsync(new SetPrefetch(_target.Id, prefetch.Messages) { Mode = prefetch.Mode }, null);
+    public ValueTask SetPrefetchAsync(Prefetch prefetch)
+    {
+        _target.Cursor?.SetPrefetch(prefetch);
+        return _target.Cursor is not null ? ValueTask.CompletedTask
+            : ExecuteIfSubscribedAsync(new SetPrefetch(_target.Id, prefetch.Messages) { Mode = prefetch.Mode }, null);
+    }
 
     /// <summary>
     /// Allows this many more deliveries to a consumer whose prefetch is metered (<see cref="Prefetch.IsMetered"/>). The request
     /// is retried in the background. Thread-safe.
     /// </summary>
-    public void Grant(int messages) =>
-        _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
+    public void Grant(int messages)
+    {
+        if (_target.Cursor is { } cursor)
+        {
+            cursor.Grant(messages);
+        }
+        else
+        {
+            _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
+        }
+    }
 
     /// <summary>
     /// Stops the deliveries by setting the prefetch to 0. Call this before the consumer returns its messages, or it would receive
     /// them again. The consumer stays subscribed. So in a queue with a single active consumer, the next consumer starts only
     /// after all messages have returned, and gets them in order. Idempotent.
     /// </summary>
-    public Task StopDeliveriesAsync() => _stopping ??= _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
+    public Task StopDeliveriesAsync() =>
+        _stopping ??= _target.Cursor?.StopAsync() ?? _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
 
     /// <summary>Ends the subscription. The client may still settle the messages that it holds.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
     public async ValueTask CancelAsync()
     {
+        await (_target.Cursor?.StopAsync() ?? Task.CompletedTask);
         await ExecuteIfSubscribedAsync(new Cancel(_target.Id, ReturnHeld: false), _target);
         Release();
     }
@@ -96,6 +127,22 @@ public sealed class Subscription
 
     /// <summary>Frees the id of the subscription. Call this after <see cref="IConsumer.OnEnded"/>.</summary>
     public void Release() => _session.ReleaseId(_target.Id);
+
+    private async Task StartCursorAsync(QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
+    {
+        try
+        {
+            StreamCursor cursor = await _session.OpenCursorAsync(queue, subscribed, arguments, prefetch);
+            _cursorId = _settlements.Register(cursor);
+            _target.Begin(cursor);
+            _ = cursor.RunAsync(_consumer, arguments);
+        }
+        catch (ProblemException)
+        {
+            await EndAsync();
+            throw;
+        }
+    }
 
     private async ValueTask ExecuteIfSubscribedAsync<T>(T operation, Target? target)
         where T : IOperation
@@ -115,11 +162,38 @@ public sealed class Subscription
     /// </summary>
     private sealed class Target(BrokerSession session, IConsumer consumer) : IDeliveryTarget
     {
+        private readonly Lock _gate = new();
+
+        /// <summary>Whether the cluster has added the consumer of a stream, but its client does not know yet.</summary>
+        private bool _awaitsCursor;
+        private bool _hasEnded;
+
         public uint Id { get; } = session.ReserveId();
 
         public uint Session => session.Id;
 
-        public void OnSubscribed() => consumer.OnSubscribed();
+        /// <summary>Null unless the queue is a stream.</summary>
+        public StreamCursor? Cursor { get; private set; }
+
+        public void OnSubscribed(in RequestResult result)
+        {
+            _awaitsCursor = result.Subscribed.NextOffset is not null;
+            if (!_awaitsCursor)
+            {
+                consumer.OnSubscribed();
+            }
+        }
+
+        /// <summary>Tells the consumer of a stream that it has subscribed, and then of an end that came meanwhile.</summary>
+        public void Begin(StreamCursor cursor)
+        {
+            lock (_gate)
+            {
+                (Cursor, _awaitsCursor) = (cursor, false);
+                consumer.OnSubscribed();
+                ReportEnd();
+            }
+        }
 
         public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content) => consumer.Deliver(delivery, content);
 
@@ -130,7 +204,20 @@ public sealed class Subscription
                 session.Client.Close(SessionEnd.Lost);
             }
 
-            consumer.OnEnded();
+            lock (_gate)
+            {
+                _hasEnded = true;
+                ReportEnd();
+            }
+        }
+
+        private void ReportEnd()
+        {
+            if (_hasEnded && !_awaitsCursor)
+            {
+                Cursor?.Stop();
+                consumer.OnEnded();
+            }
         }
     }
 }

@@ -24,6 +24,7 @@ internal sealed class NodeMetrics : IDisposable
         new StatusMetrics(monitor, _meter).Add();
         ReplicaCounters.Begin();
         RefusalCounters.Begin();
+        Streams.StreamGaps.Begin();
     }
 
     /// <summary>The metrics with the names of RabbitMQ; null if they are off.</summary>

@@ -31,7 +31,8 @@ public sealed partial class BrokerSession
     internal LeavingDeadLetters DeadLetters => _deadLetters!;
 
     /// <summary>Creates a subscription. <see cref="Subscription.StartAsync"/> checks the permission and subscribes.</summary>
-    public Subscription CreateSubscription(IConsumer consumer) => new(this, consumer);
+    /// <param name="settlements">Gets the settlements of the subscription's messages.</param>
+    public Subscription CreateSubscription(IConsumer consumer, Settlements settlements) => new(this, consumer, settlements);
 
     /// <summary>Creates a collector of settlements. An open session may have many.</summary>
     public Settlements CreateSettlements() => new(this);
@@ -76,9 +77,12 @@ public sealed partial class BrokerSession
 
         IReadOnlyList<ReceivedMessage> found = read.Value ?? [];
         int next = 0;
-        return Array.ConvertAll(
-            deliveries,
-            delivery => next < found.Count && found[next].Delivery == delivery ? found[next++].Content : (MessageContent?)null);
+        return Array.ConvertAll<Delivery, MessageContent?>(deliveries, delivery =>
+        {
+            bool isFound = next < found.Count && found[next].Delivery == delivery;
+            _broker.StreamGaps.Record(delivery.Queue, delivery.IsOfStream && !isFound && read.Value is not null ? 1 : 0);
+            return isFound ? found[next++].Content : null;
+        });
     }
 
     /// <summary>
@@ -182,7 +186,7 @@ public sealed partial class BrokerSession
 
         public uint Session => session.Id;
 
-        public void OnSubscribed()
+        public void OnSubscribed(in RequestResult result)
         {
         }
 

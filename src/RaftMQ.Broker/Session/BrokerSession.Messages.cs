@@ -121,7 +121,7 @@ public sealed partial class BrokerSession
         long ready;
         try
         {
-            ready = await ReadAsync(state => state.FindQueue(queue)?.Ready ?? 0);
+            ready = await ReadAsync(state => state.FindQueue(queue) is { } found ? found.Ready + found.Blocked : 0);
         }
         finally
         {
@@ -199,14 +199,17 @@ public sealed partial class BrokerSession
     /// Reads the first messages that are in the given state, without receiving them. Needs the read permission.
     /// </summary>
     /// <param name="maxBytes">The maximum total size of the messages, in bytes. A single message may be larger.</param>
-    public async Task<(ReceivedMessage Message, StoredMessage Stored)[]> PeekAsync(
+    public async Task<PeekedMessage[]> PeekAsync(
         QueueName queue, MessageState state, int maxMessages, int maxBytes)
     {
         await Caller.RequireReadAsync(queue, Aborted);
         StoredMessage[]? found = null;
+        bool[] haveGroups = [];
         IReadOnlyList<ReceivedMessage> messages =
             await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
-        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}")) : [.. messages.Zip(found)];
+        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
+            : [.. messages.Select((message, place) =>
+                new PeekedMessage(message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null))];
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -221,9 +224,11 @@ public sealed partial class BrokerSession
                 .. engine.Messages(queue, state).Take(maxMessages)
                     .TakeWhile((stored, place) => (bytes += stored.Message.Length) <= maxBytes || place == 0),
             ];
+            haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
             return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
             {
                 Origin = engine.OriginOf(queue, stored),
+                IsOfStream = info.Settings.IsStream,
             });
         }
     }
@@ -370,6 +375,10 @@ public sealed partial class BrokerSession
         }
     }
 }
+
+/// <summary>A message that stays in its queue, with its holder.</summary>
+/// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
+public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group);
 
 /// <summary>The options of a receive request.</summary>
 /// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>

@@ -28,8 +28,7 @@ public sealed partial class BrokerSession
     /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
     /// <param name="host">The virtual host. Its default queue type applies if the arguments name no type.</param>
     /// <param name="exclusive">Whether the queue belongs to this open session, and ends with it.</param>
-    /// <param name="isServerNamed">Whether the protocol has chosen the name. A server-named queue cannot be a quorum
-    /// queue.</param>
+    /// <param name="isServerNamed">Whether the protocol has chosen the name. A server-named queue must be classic.</param>
     /// <returns>Whether the queue is new.</returns>
     public async Task<bool> DeclareQueueAsync(
         VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete, bool exclusive = false,
@@ -40,9 +39,10 @@ public sealed partial class BrokerSession
         QueueDeclaration declaration =
             QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), host.DefaultQueueType, out string? fault);
         var declare = new DeclareQueue(queue, declaration, owner) { MustExist = fault is not null };
-        if (isServerNamed && declaration.Type == QueueType.Quorum)
+        if (isServerNamed && declaration.Type != QueueType.Classic)
         {
-            throw QueueArguments.Refused("cannot declare a server-named quorum queue", "give it a name");
+            throw QueueArguments.Refused(
+                $"cannot declare a server-named {QueueArguments.NameOf(declaration.Type)} queue", "give it a name");
         }
 
         try

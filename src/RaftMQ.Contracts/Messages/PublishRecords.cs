@@ -37,6 +37,10 @@ public record MessageRequest
     [MaxLength(FieldBounds.MaxTextBytes)]
     public string? Type { get; init; }
 
+    /// <summary>The group of the message, for a queue with maxPerGroup. It becomes the header x-group-id.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? Group { get; init; }
+
     /// <summary>Messages with a higher priority are received first.</summary>
     [Range(0, byte.MaxValue), DefaultValue(0)]
     public int? Priority { get; init; }

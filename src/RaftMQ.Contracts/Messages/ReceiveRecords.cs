@@ -87,8 +87,14 @@ public sealed record ReceivedMessageResponse : MessageResponse
 public sealed record PeekedMessageResponse : MessageResponse
 {
     /// <summary>The state of the message in its queue.</summary>
-    [AllowedValues("ready", "held", "delayed", "parked")]
+    [AllowedValues("ready", "held", "delayed", "blocked", "parked")]
     public required string State { get; init; }
+
+    /// <summary>The group of the message, in a queue with groups.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>The offset of the message, in a stream.</summary>
+    public long? Offset { get; init; }
 
     /// <summary>When the delay or the visibility timeout ends, in milliseconds since 1970.</summary>
     public long? UntilMs { get; init; }

@@ -11,7 +11,7 @@ public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 
 /// <summary>A queue with its counts and its effective settings.</summary>
 /// <param name="Queue">The name of the queue.</param>
-/// <param name="Ready">Messages that the next request can receive.</param>
+/// <param name="Ready">Messages that the next request can receive. In a stream: all stored messages.</param>
 /// <param name="Held">Messages that are received and not yet settled.</param>
 /// <param name="Delayed">Messages that wait for their delay to end.</param>
 /// <param name="Parked">Messages that failed too often or were rejected, and dead letters that could not be routed.</param>
@@ -27,7 +27,20 @@ public sealed class QueueSettingValues : Dictionary<string, JsonNode?>;
 public sealed record QueueResponse(
     string Queue, long Ready, long Held, long Delayed, long Parked, long Bytes, int Consumers,
     long Published, long Accepted, long Expired, long Dropped, long Moved,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy, QueueSettingValues Settings);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy, QueueSettingValues Settings)
+{
+    /// <summary>Messages that wait for other messages of their group.</summary>
+    public long Blocked { get; init; }
+
+    /// <summary>Of a stream: the offset of the oldest message.</summary>
+    public long? FirstOffset { get; init; }
+
+    /// <summary>Of a stream: the offset that the next message gets.</summary>
+    public long? NextOffset { get; init; }
+
+    /// <summary>Of a stream: the first 100 named readers. Missing in a list of queues.</summary>
+    public IReadOnlyList<OffsetResponse>? Offsets { get; init; }
+}
 
 /// <summary>One page of queues.</summary>
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>

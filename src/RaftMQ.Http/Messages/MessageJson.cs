@@ -24,14 +24,14 @@ internal sealed class MessageJson
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ReceivedMessage _message;
-    private readonly Action<Utf8JsonWriter> _writeFirst;
+    private readonly Action<Utf8JsonWriter>? _writeFirst;
     private readonly byte[]? _head;
     private readonly ReadOnlyMemory<byte> _body;
     private readonly bool _isText;
 
     /// <param name="body">The payload, or the part of the payload that is sent.</param>
     /// <param name="writeFirst">Writes the fields that come first in the JSON object, such as the receipt.</param>
-    public MessageJson(in ReceivedMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter> writeFirst)
+    public MessageJson(in ReceivedMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter>? writeFirst = null)
     {
         (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
         ReadOnlySpan<byte> head = EncodeHead();
@@ -61,7 +61,7 @@ internal sealed class MessageJson
         using (var writer = new Utf8JsonWriter(head, Readable))
         {
             writer.WriteStartObject();
-            _writeFirst(writer);
+            _writeFirst?.Invoke(writer);
             WriteFields(writer, _message);
         }
 
@@ -72,14 +72,22 @@ internal sealed class MessageJson
     private static void WriteFields(Utf8JsonWriter writer, in ReceivedMessage message)
     {
         Message stored = message.Delivery.Message;
+        if (message.Delivery.StreamOffset is { } offset)
+        {
+            writer.WriteNumber("offset", offset);
+        }
+
         writer.WriteString("id", $"{stored.Entry}-{stored.Offset}");
         writer.WriteNumber("publishedMs", stored.PublishedMs);
         writer.WriteNumber("failures", stored.Failures);
         writer.WriteBoolean("redelivered", stored.IsRedelivered);
-        if (message.Delivery.Origin is { Exchange.IsEmpty: false } origin)
+        (Utf8Text exchange, Utf8Text routingKey) = message.Delivery.Origin is { } origin ? (origin.Exchange, origin.RoutingKey)
+            : message.Delivery.IsOfStream ? (new Utf8Text(message.Content.Exchange), new Utf8Text(message.Content.RoutingKey))
+            : default;
+        if (!exchange.IsEmpty)
         {
-            writer.WriteString("exchange", origin.Exchange.ToString());
-            writer.WriteString("routingKey", origin.RoutingKey.ToString());
+            writer.WriteString("exchange", exchange.ToString());
+            writer.WriteString("routingKey", routingKey.ToString());
         }
 
         if (MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties))

@@ -20,8 +20,6 @@ internal static class MessageWriter
 
     private static ReadOnlySpan<byte> ListBegin => """{"messages":["""u8;
 
-    private static ReadOnlySpan<byte> ListEnd => "]}"u8;
-
     /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
     public static Task SendReceivedAsync(
         HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received) => SendAsync(
@@ -32,7 +30,8 @@ internal static class MessageWriter
         ]);
 
     /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
-    public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages)
+    /// <param name="moreFields">The JSON of further fields, with a leading comma.</param>
+    public static async Task SendAsync(HttpContext context, IReadOnlyList<MessageJson> messages, string moreFields = "")
     {
         // Treat the response as large if a message has large headers. Headers are encoded in one piece, and may need six times
         // their stored size after escaping.
@@ -42,8 +41,9 @@ internal static class MessageWriter
         }
 
         PipeWriter body = context.Response.BodyWriter;
+        byte[] end = Encoding.UTF8.GetBytes($"]{moreFields}}}");
         int commas = Math.Max(0, messages.Count - 1);
-        int length = ListBegin.Length + messages.Sum(message => message.Length) + commas + ListEnd.Length;
+        int length = ListBegin.Length + messages.Sum(message => message.Length) + commas + end.Length;
         JsonResponse.Begin(context.Response, StatusCodes.Status200OK, length);
         body.Write(ListBegin);
         for (int i = 0; i < messages.Count; i++)
@@ -56,7 +56,7 @@ internal static class MessageWriter
             }
         }
 
-        body.Write(ListEnd);
+        body.Write(end);
         await body.FlushAsync(context.RequestAborted);
     }
 

@@ -64,6 +64,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             CorrelationId = query["correlationId"],
             ReplyTo = query["replyTo"],
             Type = query["type"],
+            Group = query["group"],
             Priority = (int?)Number(query["priority"]),
             DelayMs = Number(query["delayMs"]),
             TimeToLiveMs = Number(query["timeToLiveMs"]),
@@ -81,7 +82,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         var properties = new MessageProperties
         {
             ContentType = message.ContentType,
-            Headers = headers,
+            Headers = message.Group is { } group ? WithGroup(headers, group) : headers,
             MessageId = message.MessageId,
             CorrelationId = message.CorrelationId,
             ReplyTo = message.ReplyTo,
@@ -144,6 +145,18 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
 
         byte[] encoded = (properties with { Headers = FieldTable.Join([.. own, .. FieldTable.Of(added)]) }).Encode();
         return encoded.Length <= MessageContent.MaxPropertyBytes ? encoded : null;
+    }
+
+    private static FieldTable WithGroup(FieldTable? headers, string group)
+    {
+        List<Field> own = [.. headers ?? default];
+        if (own.Exists(header => new Utf8Text(header.Name) == Utf8Text.Of(MessageGroup.Header)))
+        {
+            throw Refused("group", $"there are both group and the header {MessageGroup.Header}", "send one of them");
+        }
+
+        return group.Length > 0 ? FieldTable.Join([.. own, .. FieldTable.Of([new(MessageGroup.Header, group)])])
+            : throw Refused("group", "the group is empty", "name a group, or leave the field out");
     }
 
     private static byte[] Decode(Utf8String base64)

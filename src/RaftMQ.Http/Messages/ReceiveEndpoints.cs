@@ -54,26 +54,32 @@ internal static class ReceiveEndpoints
     }
 
     /// <summary>Look at messages and leave them where they are.</summary>
-    /// <param name="state">The state of the messages to show.</param>
+    /// <param name="state">The state of the messages to show. "blocking" shows those that blocked messages wait for.</param>
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
     internal static async Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
-        [AllowedValues("ready", "held", "delayed", "parked")] string state = "ready", [Range(1, 100)] int limit = 10,
-        [Range(0, MaxPeekBytes)] int maxBodyBytes = 1024)
+        [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
+        [Range(1, 100)] int limit = 10, [Range(0, MaxPeekBytes)] int maxBodyBytes = 1024)
     {
-        (ReceivedMessage Message, StoredMessage Stored)[] found = await session.PeekAsync(
+        PeekedMessage[] found = await session.PeekAsync(
             session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, MaxPeekBytes);
-        await MessageWriter.SendAsync(context, [.. found.Select(each => Show(each.Message, each.Stored, state, maxBodyBytes))]);
+        await MessageWriter.SendAsync(context, [.. found.Select(each => Show(each, maxBodyBytes))]);
     }
 
-    private static MessageJson Show(ReceivedMessage message, StoredMessage stored, string state, int maxBodyBytes)
+    private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes)
     {
+        (ReceivedMessage message, StoredMessage stored, Utf8Text? group) = peeked;
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
         return new MessageJson(message, shown, writer =>
         {
-            writer.WriteString("state", state);
+            writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
+            if (group is not null)
+            {
+                writer.WriteString("group", $"{group}");
+            }
+
             if (stored.UntilMs is > 0 and < long.MaxValue)
             {
                 writer.WriteNumber("untilMs", stored.UntilMs);

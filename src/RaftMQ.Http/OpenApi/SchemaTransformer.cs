@@ -51,6 +51,10 @@ internal sealed class SchemaTransformer : IOpenApiSchemaTransformer
         {
             schema.AdditionalPropertiesAllowed = false;
         }
+        else if (type == typeof(JsonValue))
+        {
+            schema.Type = JsonSchemaType.Integer | JsonSchemaType.String;
+        }
         else if (type == typeof(Utf8String) || type == typeof(JsonElement))
         {
             schema.Type = type == typeof(Utf8String) ? JsonSchemaType.String : JsonSchemaType.Object;

@@ -3,6 +3,7 @@ using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Policies;
 
@@ -18,9 +19,13 @@ internal static class PolicyEndpoints
         api.MapDelete("/v1/policies/{policy}", DeletePolicyAsync).Requires(Requirement.SetsPolicies);
     }
 
-    /// <exception cref="ProblemException">The dead-letter settings are not allowed.</exception>
-    public static Policy PolicyOf(uint host, string name, SetPolicyRequest request) =>
-        new(host, Utf8Text.Of(name), Utf8Text.Of(request.Pattern), request.Priority, SettingValues.ToChanges(request.Settings));
+    /// <exception cref="ProblemException">The settings are not allowed in a policy.</exception>
+    public static Policy PolicyOf(uint host, string name, SetPolicyRequest request)
+    {
+        SettingChanges settings = SettingValues.ToChanges(request.Settings);
+        return settings.Names(QueueSetting.Stream) ? throw new ProblemException(Outcomes.FixedSetting(QueueSetting.Stream))
+            : new Policy(host, Utf8Text.Of(name), Utf8Text.Of(request.Pattern), request.Priority, settings);
+    }
 
     public static PolicyResponse ResponseOf(Policy policy) => new()
     {

@@ -2,7 +2,9 @@ using System.ComponentModel.DataAnnotations;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Streams;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Queues;
 
@@ -15,6 +17,7 @@ internal static class QueueEndpoints
         ["ready"] = counts => counts.Ready,
         ["held"] = counts => counts.Held,
         ["delayed"] = counts => counts.Delayed,
+        ["blocked"] = counts => counts.Blocked,
         ["parked"] = counts => counts.Parked,
         ["bytes"] = counts => counts.Bytes,
         ["consumers"] = counts => counts.Consumers,
@@ -44,7 +47,7 @@ internal static class QueueEndpoints
     /// <param name="offset">How many queues to skip.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
-        [AllowedValues("name", "ready", "held", "delayed", "parked", "bytes", "consumers", "published", "accepted")]
+        [AllowedValues("name", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published", "accepted")]
         string sort = "name",
         [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0)
     {
@@ -71,7 +74,9 @@ internal static class QueueEndpoints
         BrokerSession session, string queue, JsonBody<QueueSettingValues> body, IdempotencyKey key)
     {
         QueueName name = session.QueueNamed(RoutePaths.NewName(queue));
-        var declaration = QueueDeclaration.Of(SettingValues.ToChanges(body.Value).ApplyTo(QueueSettings.Default));
+        SettingChanges changes = SettingValues.ToChanges(body.Value);
+        QueueSettings settings = changes.ApplyTo(QueueSettings.Default);
+        QueueDeclaration declaration = settings.IsStream ? QueueDeclaration.Of(changes) : QueueDeclaration.Of(settings);
         var response = new CreateQueueResponse(queue, await session.DeclareQueueAsync(name, declaration, key: key.Text));
         return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
@@ -79,8 +84,12 @@ internal static class QueueEndpoints
     /// <summary>Show the counts and settings of a queue.</summary>
     internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue)
     {
-        QueueInfo? found = await session.FindQueueAsync(session.QueueNamed(queue));
-        return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchQueue(queue))));
+        QueueInfo found = await session.FindQueueAsync(session.QueueNamed(queue))
+            ?? throw new ProblemException(Outcomes.NoSuchQueue(queue));
+        return TypedResults.Ok(ResponseOf(found) with
+        {
+            Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
+        });
     }
 
     /// <summary>Change the settings that the body names.</summary>
@@ -131,7 +140,12 @@ internal static class QueueEndpoints
     private static QueueResponse ResponseOf(QueueInfo queue) => new(
         $"{queue.Name}", queue.Ready + queue.Isolated, queue.Held, queue.Delayed, queue.Parked, queue.Bytes, queue.Subscribed,
         queue.Counters.Published, queue.Counters.Accepted, queue.Counters.Expired, queue.Counters.Dropped, queue.Counters.Moved,
-        queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true));
+        queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true))
+    {
+        Blocked = queue.Blocked,
+        FirstOffset = queue.Offsets?.First,
+        NextOffset = queue.Offsets?.Next,
+    };
 
     private static ConsumerResponse ResponseOf(ListedConsumer listed)
     {

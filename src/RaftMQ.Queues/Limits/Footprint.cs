@@ -28,6 +28,15 @@ internal static class Footprint
     /// </summary>
     public const int OriginReference = 32;
 
+    /// <summary>The extra bytes for a message that has a group, whether it is active or blocked.</summary>
+    public const int GroupMember = 96;
+
+    /// <summary>The extra bytes for the indexes of a queue in which any message has a group.</summary>
+    public const int Groups = 2_048;
+
+    /// <summary>The bytes for the stored offset of a named reader, not counting the name.</summary>
+    public const int Offset = 128;
+
     /// <summary>The bytes for the reference count of a body that several messages share.</summary>
     public const int SharedBody = 48;
 

@@ -43,6 +43,9 @@ public enum Resource : byte
 
     /// <summary>The size of the state in memory, as <see cref="Footprint"/> counts it.</summary>
     MemoryBytes = 12,
+
+    /// <summary>The offsets that streams store for their named readers.</summary>
+    Offsets = 13,
 }
 
 /// <summary>One row of the table of resources. Checks, errors, the overview and the APIs are derived from this table.</summary>
@@ -67,6 +70,7 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
         new(Resource.Connections, "connections", EngineLimit.None),
         new(Resource.Channels, "channels", EngineLimit.None),
         new(Resource.MemoryBytes, "bytes of memory", EngineLimit.MaxMemoryBytes, IsSpace: true),
+        new(Resource.Offsets, "stored offsets", EngineLimit.MaxOffsets),
     ];
 
     /// <summary>The rows of the resources that the engine counts.</summary>

@@ -16,6 +16,9 @@ public static class Work
     /// <summary>Adding a message to one queue.</summary>
     public const int Copy = 16;
 
+    /// <summary>Blocking a message of a group, activating it, or ending its activity.</summary>
+    public const int Group = 16;
+
     /// <summary>Serving a queue that has changed, and updating the indexes that list the queue.</summary>
     public const int Queue = 32;
 

@@ -51,7 +51,7 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
 
     static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) => new(reader.Text())
     {
-        DefaultQueueType = (QueueType)reader.Number((long)QueueType.Quorum),
+        DefaultQueueType = (QueueType)reader.Number((long)QueueType.Stream),
         Description = reader.Flag() ? reader.String(VirtualHostInfo.MaxDescriptionBytes) : null,
         Tags = reader.Flag() ? reader.String() : null,
     };

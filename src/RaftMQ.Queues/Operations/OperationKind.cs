@@ -42,6 +42,7 @@ public enum OperationKind : byte
     RouteDeadLetters = 32,
     SetTopicPermission = 33,
     DeleteTopicPermission = 34,
+    StoreOffset = 35,
 #pragma warning restore CS1591
 }
 
@@ -107,6 +108,7 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.RouteDeadLetters => new Of<RouteDeadLetters>(),
         OperationKind.SetTopicPermission => new Of<SetTopicPermission>(),
         OperationKind.DeleteTopicPermission => new Of<DeleteTopicPermission>(),
+        OperationKind.StoreOffset => new Of<StoreOffset>(),
     };
 #pragma warning restore CS8524
 

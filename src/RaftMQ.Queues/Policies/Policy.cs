@@ -44,7 +44,7 @@ public enum PolicyScope : byte
     /// <summary>Quorum queues, and native queues, which the management API shows as quorum queues.</summary>
     QuorumQueues = 4,
 
-    /// <summary>Nothing, because RaftMQ has no streams.</summary>
+    /// <summary>Queues of <see cref="QueueType.Stream"/>.</summary>
     Streams = 5,
 }
 
@@ -89,7 +89,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// The queue types and exchanges that the policy can apply to. This is the <see cref="Scope"/>, minus each queue type that
     /// does not support all keys of the policy.
     /// </summary>
-    public Targets Targets { get; private init; } = Targets.Queues;
+    public Targets Targets { get; private init; } = Targets.AllQueues;
 
     /// <summary>The alternate exchange for exchanges that do not name their own.</summary>
     public Utf8Text? Alternate { get; private init; }
@@ -146,12 +146,12 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         // As in RabbitMQ, a policy does not apply to a queue type that lacks support for one of its keys.
         Targets targets = SettingTable.Keys.Select(each => each.Key).Where(key => fields.ContainsKey(key.Name)).Aggregate(
             TargetsOf(scope),
-            (left, key) => left & (key.PolicyTypes | Targets.Exchanges | (key.Types == Targets.None ? 0 : Targets.Native)));
+            (left, key) => left & (key.PolicyTypes | Targets.Exchanges | (key.Types == Targets.Stream ? 0 : Targets.Native)));
         return head with
         {
             Kind = isOperator ? PolicyKind.Operator : PolicyKind.RabbitMq,
             Scope = scope,
-            Targets = isOperator ? targets & Targets.Queues : targets,
+            Targets = isOperator ? targets & Targets.AllQueues : targets,
             Written = definition,
             Regex = regex,
             Settings = RabbitKey.Read(Find),
@@ -165,11 +165,12 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>The targets of a scope, before unsupported keys exclude any queue type.</summary>
     public static Targets TargetsOf(PolicyScope scope) => scope switch
     {
-        PolicyScope.All => Targets.Queues | Targets.Exchanges,
-        PolicyScope.Queues => Targets.Queues,
+        PolicyScope.All => Targets.AllQueues | Targets.Exchanges,
+        PolicyScope.Queues => Targets.AllQueues,
         PolicyScope.Exchanges => Targets.Exchanges,
         PolicyScope.ClassicQueues => Targets.Classic,
         PolicyScope.QuorumQueues => Targets.Quorum | Targets.Native,
+        PolicyScope.Streams => Targets.Stream,
         _ => Targets.None,
     };
 

@@ -132,6 +132,31 @@ public sealed record MessageProperties
         }
     }
 
+    /// <summary>Finds the first header with a name, without decoding or allocating anything.</summary>
+    /// <param name="encoded">Encoded properties. Damaged properties may have no headers.</param>
+    public static Field? FindHeader(ReadOnlyMemory<byte> encoded, ReadOnlySpan<byte> name)
+    {
+        var reader = new FieldReader(encoded);
+        int flags = reader.TryTake(sizeof(ushort), out ReadOnlyMemory<byte> start)
+            ? BinaryPrimitives.ReadUInt16BigEndian(start.Span) : 0;
+        if ((!Has(ContentTypeBit) || reader.TryReadShortText(out _))
+            && (!Has(ContentEncodingBit) || reader.TryReadShortText(out _))
+            && Has(HeadersBit) && reader.TryReadLongText(out ReadOnlyMemory<byte> headers))
+        {
+            foreach (Field header in new FieldTable(headers))
+            {
+                if (header.Name.Span.SequenceEqual(name))
+                {
+                    return header;
+                }
+            }
+        }
+
+        return null;
+
+        bool Has(int bit) => (flags & (1 << bit)) != 0;
+    }
+
     /// <summary>
     /// Encodes the properties for <see cref="Entries.MessageContent.Properties"/>. Empty if no property is set.
     /// </summary>

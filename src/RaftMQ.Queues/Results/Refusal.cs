@@ -129,4 +129,22 @@ public enum Refusal : byte
     /// not overtake it. See <see cref="Entries.Request.Epoch"/>.
     /// </summary>
     StaleEpoch,
+
+    /// <summary>A queue with groups would get a message whose <see cref="MessageGroup.Header"/> is no valid group.</summary>
+    InvalidGroup,
+
+    /// <summary>The operation would remove or move messages of a stream.</summary>
+    IsStream,
+
+    /// <summary>The operation needs a stream.</summary>
+    NotStream,
+
+    /// <summary>The type of the queue allows no other value of <see cref="RequestResult.Setting"/>.</summary>
+    FixedSetting,
+
+    /// <summary>The stream has not reached the offset. <see cref="RequestResult.Limit"/> is its next offset.</summary>
+    OffsetAfterEnd,
+
+    /// <summary>The stream stores no offset under this name.</summary>
+    NoSuchOffset,
 }

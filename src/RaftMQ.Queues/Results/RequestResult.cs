@@ -104,8 +104,9 @@ public readonly record struct RequestResult
     /// <inheritdoc cref="Results.Subscribed"/>
     public Subscribed Subscribed
     {
-        get => Holds(ResultKind.Subscribed) ? new(_id) : default;
-        init => (Kind, _id, _count, _start, _rest) = (ResultKind.Subscribed, value.QueueId, 0, 0, 0);
+        get => Holds(ResultKind.Subscribed) ? new(_id, _start == 0 ? null : (long)_start - 1) : default;
+        init => (Kind, _id, _count, _start, _rest) =
+            (ResultKind.Subscribed, value.QueueId, 0, (ulong)(value.NextOffset + 1 ?? 0), 0);
     }
 
     /// <inheritdoc cref="Results.Declared"/>

@@ -80,7 +80,8 @@ public readonly record struct Committed(int FirstPublish, int PublishCount)
 }
 
 /// <summary>The result of a <see cref="Subscribe"/>.</summary>
-public readonly record struct Subscribed(uint QueueId);
+/// <param name="NextOffset">The offset of the next message of a stream; null for other queues.</param>
+public readonly record struct Subscribed(uint QueueId, long? NextOffset = null);
 
 /// <summary>The result of declaring or changing a queue, an exchange, a virtual host, a user or a permission.</summary>
 /// <param name="Id">The id of the queue or virtual host; 0 for the others.</param>

@@ -3,7 +3,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Adds new messages to queues.</summary>
-internal sealed class Arrivals(RequestScope scope)
+internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping)
 {
     /// <summary>
     /// The highest message priority that a quorum queue treats as normal. A quorum queue has only two priorities, normal and
@@ -14,10 +14,11 @@ internal sealed class Arrivals(RequestScope scope)
     /// <summary>Adds a message at the end of a queue.</summary>
     /// <param name="origin">The route by which the message reached the queue; null if the message was published by the name of
     /// the queue.</param>
+    /// <param name="group">The id of the message's group, or null. A queue without groups ignores it.</param>
     /// <param name="holder">0 for a ready message. <see cref="Holder.DeadLetter"/> if a full queue dead-letters it at
     /// once.</param>
     /// <param name="untilMs">The log time until which the message is delayed, or at which it is retried.</param>
-    public void Add(Queue queue, Message message, Origin? origin, ulong holder = 0, long untilMs = 0)
+    public void Add(Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0)
     {
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
         queue.Host.Counters.Enqueued++;
@@ -33,15 +34,36 @@ internal sealed class Arrivals(RequestScope scope)
             return;
         }
 
+        if (queue.IsStream)
+        {
+            // A stream has no delays, and no message expires before an older one. So its times never fall, and it has no gaps.
+            // The content has the exchange and the routing key, so a plain origin would only cost memory.
+            origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? origin : null;
+            (message, holder) = (message.Renewed(state.NowMs, hasOrigin: origin is not null), 0);
+        }
+        else if (!queue.IsNative)
+        {
+            message = message.ExpiringWithin(queue.Settings.TimeToLiveMs);
+        }
+
+        Store(queue, message, origin, queue.Settings.MaxPerGroup > 0 ? group : null, holder, untilMs);
+    }
+
+    private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
+    {
         int priority = queue.Settings.Type != QueueType.Quorum ? Math.Min(message.Priority, queue.Settings.MaxPriority)
             : message.Priority > HighestNormalPriority ? 1 : 0;
         ulong position = Position.Of(priority, queue.NextSequence++);
-        message = queue.IsNative ? message : message.ExpiringWithin(queue.Settings.TimeToLiveMs);
         queue.Messages.CountNew(message);
+        if (group is { } id)
+        {
+            queue.Messages.AddGroup(position, GroupMember.Of(id, isActive: false));
+        }
+
         switch (holder)
         {
             case 0:
-                queue.Messages.AddReady(position, message);
+                grouping.Join(queue, position, message);
                 break;
             case Holder.DeadLetter:
                 queue.AddDeadLetter(position, message, DeathReason.QueueFull);

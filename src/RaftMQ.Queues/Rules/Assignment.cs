@@ -87,8 +87,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
     {
         if (queue.IsOverfull)
         {
-            // RabbitMQ evicts the head of the queue, even if the head has the highest priority.
-            _ = queue.IsNative ? queue.Messages.TryGetLeastReady(out StoredMessage victim) : queue.TryGetHead(out victim);
+            StoredMessage victim = queue.NextToEvict();
             moves.Detach(queue, victim);
             if (queue.Settings.Overflow == QueueOverflow.DeadLetterOldest)
             {
@@ -96,7 +95,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
             }
             else
             {
-                MessageMoves.Drop(queue, victim.Position, victim.Message);
+                moves.Drop(queue, victim.Position, victim.Message);
             }
         }
         else if (queue is { Settings.Type: QueueType.Classic, HeadCannotWait: true })
@@ -112,7 +111,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         else if (queue.HasTooManyParked && queue.Messages.TryGetFirstOf(Holder.Parked, 0, out StoredMessage parked))
         {
             moves.Detach(queue, parked);
-            MessageMoves.Drop(queue, parked.Position, parked.Message);
+            moves.Drop(queue, parked.Position, parked.Message);
         }
         else
         {

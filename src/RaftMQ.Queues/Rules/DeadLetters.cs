@@ -42,7 +42,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         scope.HasPostponed |= scope.DeadLetterWork <= 0;
         DeadLetterOutcome outcome = scope.HasPostponed ? DeadLetterOutcome.NoWorkLeft
             : Route(queue, queue.Messages.OriginOf(position, message), message.Reason, properties, out Origin origin)
-                ?? Move(queue, message, origin);
+                ?? Move(queue, message, origin, GroupOf(queue, position));
         scope.Results.DeadLetters.Add(outcome);
         return outcome;
     }
@@ -71,9 +71,11 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             return false;
         }
 
-        arrivals.Add(source, message.Renewed(state.NowMs, hasOrigin: !cameByName), origin);
+        arrivals.Add(source, message.Renewed(state.NowMs, hasOrigin: !cameByName), origin, GroupOf(queue, position));
         return true;
     }
+
+    private static ulong? GroupOf(Queue queue, ulong position) => queue.Messages.Groups?.Find(position)?.Group;
 
     /// <summary>Finds the target queues, with the same router that publishes use.</summary>
     /// <returns>Null if the dead letter may go to the targets, even if there are none.</returns>
@@ -108,7 +110,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             : null;
     }
 
-    private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin)
+    private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)
     {
         if (!TryChooseTargets(queue.Settings.DeadLetterStrategy, message, origin))
         {
@@ -133,7 +135,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             Queue to = _targets[i];
             Origin there = to.Settings.Type == QueueType.Quorum ? inQuorumQueue ??= origin.InQuorumQueue() : origin;
             Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
-            arrivals.Add(to, copy, there, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
+            arrivals.Add(to, copy, there, group, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
 
             // Update the indexes now, because the target may be served later in this request.
             state.Queues.Reindex(to);
@@ -144,7 +146,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
             long steps = (origin.Deaths.Count * Work.Message) + (origin.Encoded.Length / Work.BytesPerStep);
             scope.Work += steps;
             scope.SpendOnDeadLetter(steps);
-            arrivals.Add(queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), Holder.Retried, NextRetryMs());
+            arrivals.Add(queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), group, Holder.Retried, NextRetryMs());
         }
 
         return DeadLetterOutcome.Sent;

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues.Rules;
 /// Moves messages between the ready state and their holders. All rules use these methods, so a message is never in two places,
 /// and a consumer's count of held messages is always right.
 /// </summary>
-internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters)
+internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLetters deadLetters, Grouping grouping)
 {
     /// <summary>
     /// Removes a message from the ready set or from its holder. The message is then <em>detached</em>: the caller must add it
@@ -95,21 +95,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         return true;
     }
 
-    /// <summary>
-    /// Returns a detached message to its position. A message that has failed often is isolated: it will be delivered alone, so
-    /// that other messages cannot fail with it.
-    /// </summary>
-    public void Return(Queue queue, ulong position, in Message message)
-    {
-        if (queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max)
-        {
-            queue.Messages.AddHeld(position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
-        }
-        else
-        {
-            queue.Messages.AddReady(position, message);
-        }
-    }
+    /// <summary>Returns a detached message to its position, where it is ready, isolated or blocked.</summary>
+    public void Return(Queue queue, ulong position, in Message message) => grouping.Join(queue, position, message);
 
     /// <summary>Returns a detached message after a delay.</summary>
     public void Return(Queue queue, ulong position, in Message message, long delayMs)
@@ -217,14 +204,15 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     /// Removes a detached message and counts it as dropped. Called when the queue is full, or a dead letter cannot reach its
     /// target.
     /// </summary>
-    public static void Drop(Queue queue, ulong position, in Message message) =>
+    public void Drop(Queue queue, ulong position, in Message message) =>
         Remove(queue, position, message, queue.Counters with { Dropped = queue.Counters.Dropped + 1 });
 
     /// <summary>Removes a detached message from its queue permanently.</summary>
     /// <param name="counters">The new counters of the queue, in which the caller has counted the removal.</param>
-    public static void Remove(Queue queue, ulong position, in Message message, in QueueCounters counters)
+    public void Remove(Queue queue, ulong position, in Message message, in QueueCounters counters)
     {
         queue.Counters = counters;
+        grouping.Leave(queue, position);
         queue.Messages.Forget(position, message);
     }
 
@@ -281,8 +269,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>Keeps a detached message until it is redriven.</summary>
-    private static void Park(Queue queue, ulong position, in Message message) =>
+    private void Park(Queue queue, ulong position, in Message message)
+    {
         queue.Messages.AddHeld(position, message, Holder.Parked, long.MaxValue);
+        grouping.Leave(queue, position);
+    }
 
     public bool IsExpired(Queue queue, in Message message) => state.NowMs > message.DeadlineMs(queue.StoredTimeToLiveMs);
 }

@@ -1,4 +1,6 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.State;
@@ -8,6 +10,9 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Executes <see cref="Publish"/>.</summary>
 internal sealed class Publishing(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
 {
+    /// <summary>The bytes of properties that one step of <see cref="Work"/> searches. A header has at least 2 bytes.</summary>
+    private const int HeaderBytesPerStep = 8;
+
     /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
     private KeyHash _id;
@@ -25,6 +30,12 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     private RequestResult _full;
 
     private long _delayMs;
+
+    /// <summary>
+    /// The id of the current message's group, and whether it comes from a header instead of the routing key. Valid only if a
+    /// target has groups.
+    /// </summary>
+    private (ulong Id, bool IsOfHeader) _group;
 
     /// <summary>The exchange that the current message was published to; null for the default exchange.</summary>
     private Exchange? _exchange;
@@ -115,6 +126,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         (RoutedQueues, Steps) = (_targets.Count, route.Steps + (_targets.Count * Work.Copy));
+        bool isGroupValid = TryReadGroup(publish.Content);
         if (state.CheckWork(Steps + (_targets.Count * Work.Queue)) is { Refusal: not Refusal.None } tooMuch)
         {
             return tooMuch;
@@ -136,6 +148,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         return _targets.Count == 0 && publish.MustRoute ? new RequestResult { Refusal = Refusal.NoRoute }
+            : !isGroupValid ? new RequestResult { Refusal = Refusal.InvalidGroup }
             : publish.Id.IsEmpty ? default
             : CheckId(publish);
     }
@@ -171,7 +184,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         foreach (Queue queue in _targets)
         {
             bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, length, bodyLength).FullQueue is not null;
-            arrivals.Add(queue, message, origin, isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0, published);
+            ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
+            ulong holder = isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0;
+            arrivals.Add(queue, message, origin, group, holder, published);
             if (!isRefused && !publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
             {
                 KeyResult result = KeyResult.Of(new Published(id, QueueCount: 0));
@@ -180,6 +195,28 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
+    }
+
+    /// <summary>Reads the group of the message if a target has groups. Returns false if its header is invalid.</summary>
+    private bool TryReadGroup(in MessageContent content)
+    {
+        int queues = 0;
+        foreach (Queue queue in _targets)
+        {
+            queues += queue.Settings.MaxPerGroup > 0 ? 1 : 0;
+        }
+
+        if (queues == 0)
+        {
+            return true;
+        }
+
+        int search = content.Properties.Length / HeaderBytesPerStep;
+        scope.Work += search;
+        Steps += search + ((long)queues * Work.Group);
+        Field? header = MessageGroup.HeaderOf(content);
+        _group = (MessageGroup.IdOf(header?.Value ?? content.RoutingKey), header is not null);
+        return header is not { } found || MessageGroup.IsValid(found);
     }
 
     /// <summary>Counts the planned message in the statistics of its exchange and its virtual host.</summary>

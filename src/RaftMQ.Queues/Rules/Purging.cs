@@ -29,6 +29,7 @@ internal sealed class Purging(
     {
         Treatment treatment = redrive.ToSource ? Treatment.SendBack : Treatment.Redrive;
         return queues.Check(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
+            : state.Queues.Find(redrive.Queue)!.IsStream ? new RequestResult { Refusal = Refusal.IsStream }
             : Treat(redrive.Queue, redrive.QueueId, redrive.Below, redrive.From, treatment);
     }
 
@@ -81,13 +82,12 @@ internal sealed class Purging(
         if (treatment == Treatment.Redrive)
         {
             Message message = stored.Message.WithFailures(0);
-            queue.Messages.AddReady(
-            stored.Position, moves.IsExpired(queue, message) ? message.PublishedAgain(state.NowMs) : message);
+            moves.Return(queue, stored.Position, moves.IsExpired(queue, message) ? message.PublishedAgain(state.NowMs) : message);
         }
         else
         {
             QueueCounters counters = queue.Counters;
-            MessageMoves.Remove(queue, stored.Position, stored.Message, counters with { Purged = counters.Purged + 1 });
+            moves.Remove(queue, stored.Position, stored.Message, counters with { Purged = counters.Purged + 1 });
             queue.PriorityTurn = 0;
         }
 
@@ -103,7 +103,7 @@ internal sealed class Purging(
             return false;
         }
 
-        MessageMoves.Remove(queue, stored.Position, stored.Message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
+        moves.Remove(queue, stored.Position, stored.Message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
         return true;
     }
 

@@ -1,10 +1,13 @@
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and <see cref="DeleteQueue"/>.</summary>
+/// <summary>
+/// Executes <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/>, <see cref="DeleteQueue"/> and <see cref="StoreOffset"/>.
+/// </summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     public RequestResult Execute(in DeclareQueue declare)
@@ -58,6 +61,11 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         Queue queue = state.Queues.Find(change.Queue)!;
+        if (CheckFixed(change.Changes, queue.Settings.Type) is { } isFixed)
+        {
+            return isFixed;
+        }
+
         QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
 
         // Count the work twice for each changed setting, because applying the setting evaluates up to two trial declarations.
@@ -89,12 +97,48 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return result;
     }
 
+    public RequestResult Execute(in StoreOffset store)
+    {
+        scope.Work += Work.Definition;
+        if (state.Queues.Find(store.Queue) is not { } queue || (store.QueueId != 0 && store.QueueId != queue.Id))
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        long next = (long)queue.NextSequence - 1;
+        bool isNew = queue.Offsets.Find(store.Reader) is null;
+        RequestResult refused = !queue.IsStream ? new RequestResult { Refusal = Refusal.NotStream }
+            : store.Offset > next ? new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = next }
+            : !isNew ? default
+            : store.Offset is null ? new RequestResult { Refusal = Refusal.NoSuchOffset }
+            : state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader));
+        if (refused.Refusal != Refusal.None)
+        {
+            return refused;
+        }
+
+        queue.Offsets = queue.Offsets.With(queue.Id, store.Reader, store.Offset);
+        scope.Change(queue);
+        return new RequestResult { Declared = new(queue.Id, isNew) };
+    }
+
+    private static RequestResult? CheckFixed(SettingChanges changes, QueueType type) =>
+        EffectiveSettings.FirstFixed(changes, type) is not QueueSetting.None and var setting
+            ? new RequestResult { Refusal = Refusal.FixedSetting, Setting = setting }
+            : null;
+
     private RequestResult Check(in DeclareQueue declare)
     {
         scope.Work += declare.Declaration.WorkToRead;
         if (!declare.Queue.IsValid || !state.VirtualHosts.Exists(declare.Queue.VirtualHost))
         {
             return new RequestResult { Refusal = declare.Queue.IsValid ? Refusal.NoSuchVirtualHost : Refusal.InvalidName };
+        }
+
+        // The faults of a declaration with arguments are in MustExist.
+        if (declare.Declaration is { Durable: null } own && CheckFixed(own.Changes, own.Type) is { } isFixed)
+        {
+            return isFixed;
         }
 
         if (state.Queues.Find(declare.Queue) is not { } queue)

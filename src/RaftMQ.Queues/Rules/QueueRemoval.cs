@@ -36,6 +36,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         queue.Consumers.Clear();
         queue.Active = null;
         queue.Ids.Clear();
+        queue.Offsets = StoredOffsets.None;
         state.Topology.RemoveBindings(queue);
         queue.IsDeleted = true;
         state.Queues.Remove(queue);

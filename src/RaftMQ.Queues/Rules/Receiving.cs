@@ -5,7 +5,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes <see cref="Receive"/>.</summary>
-internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves)
+internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping)
 {
     public RequestResult Execute(in Receive receive)
     {
@@ -27,8 +27,14 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             state.Consumers.Remove(consumer);
         }
 
+        // These messages stay only for a repeated request, and nobody will settle them. They must not block their groups.
+        for (int i = first; receive is { RemoveAtDeadline: true, LeaseMs: 0 } && i < scope.Results.Deliveries.Count; i++)
+        {
+            grouping.Leave(queue, scope.Results.Deliveries[i].Position);
+        }
+
         scope.Change(queue);
-        uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready);
+        uint ready = consumer is null ? 0 : uint.CreateSaturating(queue.Messages.Ready + queue.Messages.Blocked);
         return new RequestResult { Received = new(queue.Id, first, scope.Results.Deliveries.Count - first, ready) };
     }
 
@@ -40,6 +46,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         }
 
         Refusal refusal = queue.IsLockedFor(scope.Run, receive.Session) ? Refusal.Locked
+            : queue.IsStream ? Refusal.IsStream
             : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
             : receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null
                 ? Refusal.ConsumerExists

@@ -19,15 +19,16 @@ internal sealed class RequestRules
     public RequestRules(EngineState state, RequestScope scope)
     {
         (_state, _scope) = (state, scope);
-        (var router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(scope));
+        var grouping = new Grouping(state, scope);
+        (var router, var space, var arrivals) = (new Router(state), new Space(state), new Arrivals(state, scope, grouping));
         var deadLetters = new DeadLetters(state, scope, router, space, arrivals);
         var removal = new QueueRemoval(state, scope);
         var cleanup = new Cleanup(state, scope, removal);
-        Moves = new MessageMoves(state, scope, deadLetters);
+        Moves = new MessageMoves(state, scope, deadLetters, grouping);
         _assignment = new Assignment(state, scope, Moves, removal);
         _keys = new KeyedRequests(state, scope);
         Publishing = new Publishing(state, scope, router, space, arrivals);
-        Receiving = new Receiving(state, scope, Moves);
+        Receiving = new Receiving(state, scope, Moves, grouping);
         Subscribing = new Subscribing(state, scope, Moves);
         Settling = new Settling(state, scope, Moves, Subscribing);
         Queues = new QueueChanges(state, scope, removal);

@@ -100,7 +100,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         switch (settle.Outcome)
         {
             case SettleOutcome.Accept:
-                MessageMoves.Remove(queue, position, returned, counters with { Accepted = counters.Accepted + 1 });
+                moves.Remove(queue, position, returned, counters with { Accepted = counters.Accepted + 1 });
                 break;
             case SettleOutcome.Reject or SettleOutcome.Discard:
                 bool isDiscarded = settle.Outcome == SettleOutcome.Discard;

@@ -29,6 +29,10 @@ internal sealed class Space(EngineState state)
         foreach (Queue queue in queues)
         {
             bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : Footprint.OriginReference + origin.MemoryBytes);
+            if (queue.Settings.MaxPerGroup > 0)
+            {
+                bytes += queue.Messages.Groups is { Count: > 0 } ? Footprint.GroupMember : QueueGroups.BytesOf(1);
+            }
         }
 
         return bytes;
@@ -41,7 +45,7 @@ internal sealed class Space(EngineState state)
     /// <summary>Checks whether the limits of a queue admit a message with the given content length and body length.</summary>
     public RequestResult CheckQueue(Queue queue, long length, long bodyLength)
     {
-        if (queue.IsNative && length > queue.Settings.MaxBytes)
+        if ((queue.IsNative || queue.IsStream) && queue.SizeOf(length, bodyLength) > queue.Settings.MaxBytes)
         {
             return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
         }

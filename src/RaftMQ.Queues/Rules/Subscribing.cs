@@ -15,6 +15,8 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         Queue queue = state.Queues.Find(subscribe.Queue)!;
+
+        // The consumer of a stream is never free. Its node reads the messages, and keeps its prefetch.
         var consumer = new Consumer(
             Holder.Of(scope.Run, subscribe.Consumer),
             Holder.Of(scope.Run, subscribe.Session),
@@ -25,7 +27,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         {
             User = subscribe.User,
             AutoAck = subscribe.AutoAck,
-            Prefetch = subscribe.Prefetch,
+            Prefetch = queue.IsStream ? 0 : subscribe.Prefetch,
             IsMetered = IsMetered(queue, subscribe.Mode),
             Turn = ++queue.LastTurn,
 
@@ -41,7 +43,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         scope.Change(queue);
-        return new RequestResult { Subscribed = new(queue.Id) };
+        return new RequestResult { Subscribed = new(queue.Id, queue.IsStream ? (long)queue.NextSequence - 1 : null) };
     }
 
     public RequestResult Execute(in SetPrefetch prefetch)
@@ -52,10 +54,15 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         }
 
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, prefetch.Consumer))!;
+        Queue queue = state.Queues.Find(consumer.Queue)!;
+        if (queue.IsStream)
+        {
+            return new RequestResult { Refusal = Refusal.IsStream };
+        }
+
         if (prefetch.Mode != PrefetchMode.More)
         {
-            (consumer.Prefetch, consumer.IsMetered) =
-                (prefetch.Messages, IsMetered(state.Queues.Find(consumer.Queue)!, prefetch.Mode));
+            (consumer.Prefetch, consumer.IsMetered) = (prefetch.Messages, IsMetered(queue, prefetch.Mode));
         }
         else if (consumer.IsMetered)
         {

@@ -134,7 +134,7 @@ internal sealed class TimeSteps(
         else if (message.IsRemovedAtDeadline)
         {
             QueueCounters counters = queue.Counters;
-            MessageMoves.Remove(queue, held.Position, message, counters with { Removed = counters.Removed + 1 });
+            moves.Remove(queue, held.Position, message, counters with { Removed = counters.Removed + 1 });
         }
         else
         {

@@ -10,10 +10,13 @@ public static class EffectiveSettings
 {
     private static readonly QueueSettings Classic = DefaultsOf(QueueType.Classic, defaults => defaults.Classic);
     private static readonly QueueSettings Quorum = DefaultsOf(QueueType.Quorum, defaults => defaults.Quorum);
+    private static readonly QueueSettings Stream = Classic with { Type = QueueType.Stream };
 
     /// <summary>The settings of a queue without arguments and policies.</summary>
-    public static QueueSettings DefaultsOf(QueueType type) =>
-        type == QueueType.Classic ? Classic : type == QueueType.Quorum ? Quorum : QueueSettings.Default;
+    public static QueueSettings DefaultsOf(QueueType type) => type == QueueType.Classic ? Classic
+        : type == QueueType.Quorum ? Quorum
+        : type == QueueType.Stream ? Stream
+        : QueueSettings.Default;
 
     /// <summary>The settings of a queue under the policies that apply to it.</summary>
     public static QueueSettings Of(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy) =>
@@ -42,10 +45,15 @@ public static class EffectiveSettings
         var merged = new SettingChanges();
         foreach (SettingRow row in SettingTable.Rows)
         {
-            if (TryMerge(row, type, own, policy, operatorPolicy, out long? value))
+            if (MayVary(row, type) && TryMerge(row, type, own, policy, operatorPolicy, out long? value))
             {
                 merged.Put(row.Setting, value);
             }
+        }
+
+        if (type == QueueType.Stream)
+        {
+            return merged.ApplyTo(Stream);
         }
 
         // RabbitMQ merges the exchange and the routing key separately.
@@ -78,9 +86,19 @@ public static class EffectiveSettings
             : settings;
     }
 
+    /// <summary>The first setting that the changes would alter, although its value is fixed for this type; or none.</summary>
+    internal static QueueSetting FirstFixed(SettingChanges changes, QueueType type)
+    {
+        SettingChanges ofFixed = changes.Where(setting => !MayVary(SettingTable.Of(setting), type));
+        return ofFixed.IsEmpty ? QueueSetting.None : DefaultsOf(type).FirstDifference(ofFixed.ApplyTo(DefaultsOf(type)));
+    }
+
     internal static bool HasLimit(SettingChanges? settings) => settings is not null
         && ((settings.TryGet(QueueSetting.MaxMessages, out long? messages) && messages is not null)
             || (settings.TryGet(QueueSetting.MaxBytes, out long? bytes) && bytes is not null));
+
+    private static bool MayVary(SettingRow row, QueueType type) =>
+        type == QueueType.Stream ? row.IsOfStreams : row.Setting != QueueSetting.Stream;
 
     /// <returns>False if neither the queue nor a policy sets the value.</returns>
     private static bool TryMerge(
@@ -93,6 +111,9 @@ public static class EffectiveSettings
 
         // A policy of /v1 does not override a value that the queue sets itself.
         isInPolicy &= !isOwn || policy?.Kind != PolicyKind.Native;
+
+        // In RabbitMQ, the retention of a policy replaces the retention of a stream, even if the policy keeps more.
+        isOwn &= !(isInPolicy && type == QueueType.Stream && row.Setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes);
         if (row.IsLimit)
         {
             value = !isInPolicy ? value : isOwn ? row.Lower(value, ofPolicy) : ofPolicy;

@@ -45,12 +45,14 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         {
             HashSet<string> replaced = [.. SettingTable.Rows.Where(row => Changes.Names(row.Setting))
                 .SelectMany(row => row.Keys).Select(key => key.Argument)];
+            FieldTable declared =
+                Type == QueueType.Stream && Durable is null ? FieldTable.Of([new(TypeArgument, "stream")]) : Arguments;
             if (replaced.Count == 0)
             {
-                return Arguments;
+                return declared;
             }
 
-            List<Field> written = [.. Arguments];
+            List<Field> written = [.. declared];
             SettingChanges changes =
                 Type != QueueType.Native && Own.Names(QueueSetting.Overflow) ? Changes : Changes.ForRabbitMq();
             FieldTable changed = FieldTable.Of(RabbitKey.Write(changes, Type)
@@ -66,7 +68,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     {
         get
         {
-            if (Durable is null)
+            if (Durable is null || Type == QueueType.Stream)
             {
                 return Settings;
             }
@@ -111,22 +113,27 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     }
 
     /// <summary>
-    /// Creates the declaration of a native queue that explicitly <see cref="Sets"/> these values, even values that equal the
-    /// default.
+    /// Creates the declaration of a native queue or a stream that explicitly <see cref="Sets"/> these values, even values that
+    /// equal the default.
     /// </summary>
-    public static QueueDeclaration Of(SettingChanges changes) => Default.Having(changes.WithoutNulls(QueueType.Native));
+    public static QueueDeclaration Of(SettingChanges changes)
+    {
+        QueueType type = changes.ApplyTo(QueueSettings.Default).Type;
+        return type == QueueType.Stream ? new(type, null, default, changes.WithoutNulls(type))
+            : Default.Having(changes.WithoutNulls(type));
+    }
 
     /// <summary>
     /// Creates a declaration from the values that a RabbitMQ client sends. Only a declaration without a <see cref="Fault"/> may
     /// create a queue.
     /// </summary>
-    /// <param name="type">Classic or quorum.</param>
+    /// <param name="type">Classic, quorum or stream.</param>
     /// <param name="arguments">At most <see cref="MaxArgumentBytes"/>.</param>
     public static QueueDeclaration Of(QueueType type, FieldTable arguments, bool durable, bool autoDelete) =>
         new(type, durable, arguments, autoDelete ? new SettingChanges().Set(QueueSetting.AutoDelete, 1) : new SettingChanges());
 
     /// <summary>Whether the queue has its own value for a setting.</summary>
-    public bool Sets(QueueSetting setting) => Own.Names(setting);
+    public bool Sets(QueueSetting setting) => setting == QueueSetting.Stream ? Type == QueueType.Stream : Own.Names(setting);
 
     /// <summary>
     /// The first argument that RabbitMQ refuses for a new queue of this type, with advice for the user; null if all arguments are
@@ -139,8 +146,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         {
             if (key.Use.HasFlag(KeyUse.Argument) && fields.TryGetValue(key.Argument, out Field field))
             {
-                string? advice = key.Types == Targets.None ? "it is for streams, so leave it out"
-                    : !key.IsArgumentOf(Type) ? $"only a {(Type == QueueType.Quorum ? "classic" : "quorum")} queue has it"
+                string? advice = !key.IsArgumentOf(Type) ? AdviceOnForeign(key)
                     : !Accepts(key, field) ? $"use {(key.Values.ForArgument ?? key.Values).Allowed}, not {KeyValues.Show(field)}"
                     : key == SettingTable.DeadLetterRoutingKey && Own.DeadLetters is null ? "add x-dead-letter-exchange"
                     : null;
@@ -176,7 +182,8 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         IEnumerable<string> names = SettingTable.Keys
             .Where(each => each.Key.IsArgumentOf(Type) && !each.Key.Use.HasFlag(KeyUse.NotCompared))
             .Select(each => each.Key.Argument);
-        foreach (string name in Type == QueueType.Native ? names : names.Append(TypeArgument))
+        bool namesType = Durable is not null || Settings.IsStream != received.Settings.IsStream;
+        foreach (string name in namesType ? names.Append(TypeArgument) : names)
         {
             (bool isOwn, bool isOther) = (own.TryGetValue(name, out Field one), other.TryGetValue(name, out Field two));
             if (isOwn != isOther || (isOwn && !Equals(KeyValues.Of(one), KeyValues.Of(two))))
@@ -249,7 +256,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     {
         var type = (QueueType)reader.Byte();
         bool? durable = reader.Flag() ? reader.Flag() : null;
-        reader.Require(type <= QueueType.Quorum && (durable is null || type != QueueType.Native));
+        reader.Require(type <= QueueType.Stream && (durable is null || type != QueueType.Native));
         FieldTable arguments = durable is null ? default : reader.Table(MaxArgumentBytes);
         SettingChanges changes = SettingChanges.Read(ref reader);
         return type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(type, durable, arguments, changes);
@@ -257,6 +264,10 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
 
     private static bool Accepts(RabbitKey key, Field field) =>
         (key.Values.ForArgument ?? key.Values).Accepts(KeyValues.Of(field));
+
+    private string AdviceOnForeign(RabbitKey key) => key.Types == Targets.Stream ? "it is for streams, so leave it out"
+        : Type == QueueType.Stream ? "a stream does not have it; x-max-age and x-max-length-bytes limit a stream"
+        : $"only a {(Type == QueueType.Quorum ? "classic" : "quorum")} queue has it";
 
     private QueueDeclaration Having(SettingChanges changes) =>
         Type == QueueType.Native && changes.IsEmpty ? Default : new QueueDeclaration(Type, Durable, Arguments, changes);

@@ -8,7 +8,7 @@ namespace RaftMQ.Queues;
 [Flags]
 public enum Targets
 {
-    /// <summary>Only streams, which RaftMQ does not have.</summary>
+    /// <summary>No queue and no exchange.</summary>
     None = 0,
 
     /// <summary>Queues of <see cref="QueueType.Native"/>.</summary>
@@ -20,11 +20,17 @@ public enum Targets
     /// <summary>Queues of <see cref="QueueType.Quorum"/>.</summary>
     Quorum = 1 << QueueType.Quorum,
 
-    /// <summary>Queues of all types.</summary>
+    /// <summary>Queues of <see cref="QueueType.Stream"/>.</summary>
+    Stream = 1 << QueueType.Stream,
+
+    /// <summary>All queues except streams.</summary>
     Queues = Native | Classic | Quorum,
 
+    /// <summary>Queues of all types, including streams.</summary>
+    AllQueues = Queues | Stream,
+
     /// <summary>Exchanges of all types.</summary>
-    Exchanges = 8,
+    Exchanges = 16,
 }
 
 /// <summary>Where a <see cref="RabbitKey"/> may be written.</summary>
@@ -69,7 +75,7 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
     /// Whether a queue of this type can have the argument. A native queue has the classic and the quorum arguments.
     /// </summary>
     internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument)
-        && (type == QueueType.Native ? Types != Targets.None : Types.HasFlag(TargetOf(type)));
+        && (type == QueueType.Native ? Types != Targets.Stream : Types.HasFlag(TargetOf(type)));
 
     internal static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
 
@@ -160,12 +166,11 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         Accepts = value => value is string text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue,
     };
 
-    internal static readonly KeyValues Age = Any with
-    {
-        Allowed = "a number and one of the units Y, M, D, h, m and s",
-        Accepts = value => value is string and [_, .., 'Y' or 'M' or 'D' or 'h' or 'm' or 's'] text
-            && text[..^1].All(char.IsAsciiDigit),
-    };
+    internal static readonly KeyValues Age = new(
+        "a number and one of the units Y, M, D, h, m and s",
+        value => value is string text && Interval.ParseMs(text) is not null,
+        value => Interval.ParseMs((string)value!),
+        ms => $"{(ms + 999) / 1_000}s");
 
     /// <summary>
     /// The values of <c>delivery-limit</c>. RabbitMQ's limit is the number of times that a message may return.

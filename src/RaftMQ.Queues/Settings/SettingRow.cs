@@ -47,6 +47,9 @@ public sealed record SettingRow(
     /// <summary>The arguments and policy keys for this setting.</summary>
     public ImmutableArray<RabbitKey> Keys { get; init; } = [];
 
+    /// <summary>Whether a stream may have the setting. A stream has fixed values for all other settings.</summary>
+    public bool IsOfStreams => Keys.Any(key => key.Types.HasFlag(Targets.Stream)) || Setting == QueueSetting.MaxMessages;
+
     /// <summary>Whether the setting is a boolean.</summary>
     public bool IsFlag => Words.IsEmpty && Range is { Min: 0, Max: 1 };
 

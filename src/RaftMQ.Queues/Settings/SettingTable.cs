@@ -30,6 +30,9 @@ public enum QueueSetting : byte
     DeadLetterStrategy = 18,
     MaxParked = 19,
     ConsumerTimeoutMs = 20,
+    MaxPerGroup = 21,
+    GroupByRoutingKey = 22,
+    Stream = 23,
 }
 
 #pragma warning restore CS1591
@@ -48,7 +51,7 @@ public static class SettingTable
 
     internal static readonly RabbitKey DeadLetterExchange = new("dead-letter-exchange", Argument | PolicyKey, Name);
     internal static readonly RabbitKey DeadLetterRoutingKey = new("dead-letter-routing-key", Argument | PolicyKey, Name);
-    internal static readonly RabbitKey AlternateExchange = new("alternate-exchange", PolicyKey, Name);
+    internal static readonly RabbitKey AlternateExchange = new("alternate-exchange", PolicyKey, Name, Targets.AllQueues);
 
     private const KeyUse Own = Argument | PolicyKey | Extension;
     private const KeyUse Everywhere = Argument | PolicyKey | OperatorKey;
@@ -94,7 +97,7 @@ public static class SettingTable
         {
             Help = "A message that has waited longer expires.",
             Merge = SettingMerge.Lower,
-            Keys = [new("message-ttl", Everywhere, Duration(0))],
+            Keys = [new("message-ttl", Everywhere, Duration(0)), new("max-age", Argument | PolicyKey, Age, Targets.Stream)],
         },
         new(QueueSetting.MaxPriority, new(0, Position.MaxPriority), s => s.MaxPriority,
             (s, v) => s with { MaxPriority = (int)v! })
@@ -128,7 +131,7 @@ public static class SettingTable
             (s, v) => s with { DeduplicationWindowMs = (long)v! })
         {
             Help = "How long the deduplication id of a message is remembered. 0 means not at all.",
-            Keys = [new("deduplication-window", Own, Number(0, Time.Max))],
+            Keys = [new("deduplication-window", Own, Number(0, Time.Max), Targets.AllQueues)],
         },
         new(QueueSetting.MaxMessages, Limit, s => s.MaxMessages, (s, v) => s with { MaxMessages = v })
         {
@@ -140,7 +143,7 @@ public static class SettingTable
         {
             Help = "How many bytes the waiting messages may have together.",
             Merge = SettingMerge.Lower,
-            Keys = [new("max-length-bytes", Everywhere, Number(0))],
+            Keys = [new("max-length-bytes", Everywhere, Number(0), Targets.AllQueues)],
         },
         new(QueueSetting.Overflow, new(0, 3), s => (long)s.Overflow, (s, v) => s with { Overflow = (QueueOverflow)v! })
         {
@@ -200,32 +203,48 @@ public static class SettingTable
             Help = "The channel of an AMQP client is closed if it leaves a delivery unacknowledged for so long.",
             Defaults = (Classic: 1_800_000, Quorum: 1_800_000),
             Merge = SettingMerge.Lower,
-            Keys = [new("consumer-timeout", Argument | PolicyKey | NotCompared, ConsumerTimeout)],
+            Keys = [new("consumer-timeout", Argument | PolicyKey | NotCompared, ConsumerTimeout, Targets.AllQueues)],
+        },
+        new(QueueSetting.MaxPerGroup, new(0, ushort.MaxValue), s => s.MaxPerGroup, (s, v) => s with { MaxPerGroup = (int)v! })
+        {
+            Help = "How many messages of one group may be processed at a time. 1 gives strict order, and 0 means no groups.",
+            Merge = SettingMerge.LowerAboveZero,
+            Keys = [new("max-per-group", Own | OperatorKey, Number(0, ushort.MaxValue))],
+        },
+        new(QueueSetting.GroupByRoutingKey, Bit, s => s.GroupByRoutingKey ? 1 : 0,
+            (s, v) => s with { GroupByRoutingKey = v == 1 })
+        {
+            Help = "With maxPerGroup, a message without the header x-group-id has its routing key as its group.",
+            Keys = [new("group-by-routing-key", Own, Flag)],
+        },
+        new(QueueSetting.Stream, Bit, s => s.IsStream ? 1 : 0,
+            (s, v) => s with { Type = v == 1 ? QueueType.Stream : s.IsStream ? QueueType.Native : s.Type })
+        {
+            Help = "Messages stay after they are read, and each reader starts where it likes. Only for a new queue.",
         },
     ];
 
     /// <summary>
-    /// The keys of RabbitMQ 4.2 that tune its storage and replication, or belong to streams. These keys are validated as in
-    /// RabbitMQ, and they decide which queues a policy applies to. They change no setting.
+    /// The keys of RabbitMQ 4.2 that tune its storage and replication. These keys are validated as in RabbitMQ,
+    /// and they decide which queues a policy applies to. They change no setting.
     /// </summary>
     public static ImmutableArray<RabbitKey> KeysWithoutEffect { get; } =
     [
         new("queue-mode", Argument | PolicyKey, Words("default", "lazy"), Targets.Classic),
-        new("queue-version", Everywhere, Number(1, 2), Targets.Classic) { PolicyTypes = Targets.Queues },
-        new("queue-leader-locator", Argument | PolicyKey, Locators),
+        new("queue-version", Everywhere, Number(1, 2), Targets.Classic) { PolicyTypes = Targets.AllQueues },
+        new("queue-leader-locator", Argument | PolicyKey, Locators, Targets.AllQueues),
         new("queue-master-locator", Everywhere, Locators with { ForArgument = Any }, Targets.Classic),
         new("max-in-memory-length", Everywhere, Number(0), Targets.Quorum),
         new("max-in-memory-bytes", Everywhere, Number(0), Targets.Quorum),
         new("quorum-initial-group-size", Argument, Number(1), Targets.Quorum),
         new("target-group-size", PolicyKey | OperatorKey, Number(1), Targets.Quorum),
-        new("max-age", Argument | PolicyKey, Age, Targets.None),
-        new("stream-max-segment-size-bytes", Argument | PolicyKey, Number(0, 3_000_000_000), Targets.None),
-        new("initial-cluster-size", Argument | PolicyKey, Number(0), Targets.None),
-        new("stream-filter-size-bytes", PolicyKey, Number(16, 255)),
+        new("stream-max-segment-size-bytes", Argument | PolicyKey, Number(0, 3_000_000_000), Targets.Stream),
+        new("initial-cluster-size", Argument | PolicyKey, Number(0), Targets.Stream),
+        new("stream-filter-size-bytes", PolicyKey, Number(16, 255), Targets.AllQueues),
         new("ha-mode", Removed, Any, Targets.Classic),
         new("ha-params", Removed, Any, Targets.Classic),
         new("ha-sync-mode", Removed, Any, Targets.Classic),
-        new("ha-sync-batch-size", Removed, Any),
+        new("ha-sync-batch-size", Removed, Any, Targets.AllQueues),
         new("ha-promote-on-shutdown", Removed, Any, Targets.Classic),
         new("ha-promote-on-failure", Removed, Any, Targets.Classic),
     ];

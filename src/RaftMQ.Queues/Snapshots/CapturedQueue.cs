@@ -14,5 +14,9 @@ internal sealed class CapturedQueue(Queue queue)
 
     public CapturedPages<ulong, OriginPages.Reference> Origins { get; } = queue.Messages.CaptureOrigins();
 
+    public CapturedPages<ulong, GroupMember>? Groups { get; } = queue.Messages.Groups?.Capture();
+
+    public StoredOffsets Offsets { get; } = queue.Offsets;
+
     public CapturedKeys[] Ids { get; } = CapturedKeys.Of(queue.Ids);
 }

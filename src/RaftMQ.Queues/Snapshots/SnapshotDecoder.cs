@@ -94,6 +94,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
                 && (queue.IsDeleted ? _deletedQueues.Add(queue.Id) : _state.Queues.Find(queue.Name) is null),
             "a queue is there twice");
         _state.Queues.Add(queue);
+        ReadGroupsAndOffsets(queue);
         (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());
         var difference = default(MessageDifference);
         for (long i = 0; i < ready; i++)
@@ -116,6 +117,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
             until += reader.SignedNumber();
             End(reader);
             Require(!queue.Messages.TryGet(position, out _), "a message is there twice");
+            Require(holder != Holder.Blocked || queue.Messages.Groups?.Find(position) is not null, "a group is missing");
             queue.Messages.AddHeld(position, message, holder, until);
             queue.Messages.CountNew(message);
             if (!queue.IsDeleted && _state.Consumers.Find(holder) is { } consumer)
@@ -128,6 +130,26 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
 
         ReadOrigins(queue, origins);
         ReadKeys(queue.Ids);
+    }
+
+    private void ReadGroupsAndOffsets(Queue queue)
+    {
+        (long members, long offsets) = (NextCount(), NextCount());
+        for (ulong position = 0; members > 0; members--)
+        {
+            PayloadReader reader = Begin();
+            position += (ulong)reader.SignedNumber();
+            var member = new GroupMember(reader.UInt64());
+            End(reader);
+            Require(queue.Messages.Groups?.Find(position) is null, "a message has two groups");
+            queue.Messages.AddGroup(position, member);
+        }
+
+        for (; offsets > 0; offsets--)
+        {
+            (Utf8Text name, long offset) = Next((ref PayloadReader reader) => (reader.Text(), reader.Number(long.MaxValue)));
+            queue.Offsets = queue.Offsets.With(queue.Id, name, offset);
+        }
     }
 
     private void ReadOrigins(Queue queue, long count)

@@ -7,25 +7,27 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>
 /// Writes a captured state in chunks. The layout: the format (1 byte); the engine's record; the counts of the next seven lists;
 /// runs, virtual hosts, policies, exchanges, consumers, queues and bindings; the generations of request keys. The record of a
-/// queue is followed by its ready messages, held messages, origins and deduplication ids. Deleted queues that still wait for
-/// cleanup follow the other queues. Users, permissions and tokens are last, if there have ever been any. No record crosses the
-/// end of a chunk.
+/// queue is followed by its groups, stored offsets, ready messages, held messages, origins and deduplication ids. Deleted queues
+/// that still wait for cleanup follow the other queues. Users, permissions and tokens are last, if there have ever been any. No
+/// record crosses the end of a chunk.
 /// </summary>
 internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 {
     public const byte Format = 1;
 
     // The maximum lengths of records. A number takes one byte for each 7 bits.
-    private const int MaxHeadBytes = 256;
+    private const int MaxHeadBytes = 264;
     private const int MaxAccountHeadBytes = 24;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 64;
-    private const int MaxQueueBytes = 396;
+    private const int MaxQueueBytes = 420;
+    private const int MaxGroupBytes = 10 + 8;
+    private const int MaxOffsetBytes = 256 + 9;
 
     /// <summary>
     /// The maximum size of the names and the settings of a policy, not counting <see cref="Policy.TextBytes"/>.
     /// </summary>
-    private const int MaxPolicyBytes = (3 * 256) + 250;
+    private const int MaxPolicyBytes = (3 * 256) + 262;
 
     /// <summary>
     /// The maximum size of a virtual host: the id, the name, the deletion flag, a limit for each resource, and the lengths of the
@@ -60,6 +62,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + memory.EncodedOriginBytes
             + ((state.Queues.Count + state.Queues.Remains.Count) * MaxQueueBytes) + state.Queues.NameBytes
             + ((state.Queues.Count + state.Queues.Remains.Count) * 2L * (1 + state.Policies.MaxNameBytes))
+            + (memory.GroupMembers.Items * MaxGroupBytes) + (state.VirtualHosts.Used(Resource.Offsets) * MaxOffsetBytes)
             + (memory.Ready.Items * MessageDifference.MaxBytes)
             + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
             + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
@@ -135,7 +138,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
 
         foreach (CapturedQueue queue in state.Queues)
         {
-            foreach (Step step in Records(queue))
+            foreach (Step step in HeadRecords(queue).Concat(Records(queue)))
             {
                 yield return step;
             }
@@ -176,9 +179,31 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         }
     }
 
-    private IEnumerable<Step> Records(CapturedQueue queue)
+    private IEnumerable<Step> HeadRecords(CapturedQueue queue)
     {
         queue.Record.Write(_writer);
+        _writer.Number(queue.Groups?.Count ?? 0);
+        _writer.Number(queue.Offsets.ByName.Count);
+        yield return default;
+        ulong last = 0;
+        foreach ((ulong position, GroupMember member) in queue.Groups?.Items() ?? [])
+        {
+            _writer.SignedNumber((long)(position - last));
+            _writer.UInt64(member.Bits);
+            last = position;
+            yield return default;
+        }
+
+        foreach ((Utf8Text name, long offset) in queue.Offsets.ByName)
+        {
+            _writer.Text(name);
+            _writer.Number(offset);
+            yield return default;
+        }
+    }
+
+    private IEnumerable<Step> Records(CapturedQueue queue)
+    {
         _writer.Number(queue.Ready.Count);
         _writer.Number(queue.Held.Count);
         _writer.Number(queue.Origins.Count);

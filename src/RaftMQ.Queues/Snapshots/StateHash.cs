@@ -47,6 +47,6 @@ internal sealed class StateHash(EngineState state)
     private ulong Of(Queue queue)
     {
         QueueRecord.Of(queue).Write(_writer);
-        return RecordHash.Take(Identity.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash;
+        return RecordHash.Take(Identity.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
     }
 }

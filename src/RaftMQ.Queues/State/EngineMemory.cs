@@ -16,6 +16,8 @@ internal sealed class EngineMemory
         Consumers = new PageStore<ulong, ConsumerRecord>(Versions, MaxFreeItems / 2);
         ConsumerOrders = new PageStore<Pair, QueueConsumers.Member>(Versions, MaxFreeItems / 4);
         Origins = new PageStore<ulong, OriginPages.Reference>(Versions, MaxFreeItems);
+        GroupMembers = new PageStore<ulong, GroupMember>(Versions, MaxFreeItems / 4);
+        GroupCounts = new PageStore<ulong, QueueGroups.ActiveCount>(Versions, MaxFreeItems / 4);
         BodyCounts = new PageStore<Pair, SharedBodies.Copies>(Versions, MaxFreeItems / 4);
         SharedBodies = new SharedBodies(BodyCounts);
         Indexes = new PageStore<Pair, PairSet.Nothing>(Versions, MaxFreeItems);
@@ -40,6 +42,10 @@ internal sealed class EngineMemory
 
     /// <summary>An upper bound for the size of all origins in a snapshot, in bytes.</summary>
     public long EncodedOriginBytes { get; set; }
+
+    public PageStore<ulong, GroupMember> GroupMembers { get; }
+
+    public PageStore<ulong, QueueGroups.ActiveCount> GroupCounts { get; }
 
     public PageStore<Pair, PairSet.Nothing> Indexes { get; }
 

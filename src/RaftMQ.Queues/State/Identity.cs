@@ -23,6 +23,8 @@ internal static class Identity
     public const int Permission = 16;
     public const int Token = 17;
     public const int TopicPermission = 18;
+    public const int Groups = 19;
+    public const int Offset = 20;
 
     private const int KindBits = 8;
 

@@ -117,13 +117,32 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>The deduplication ids of published messages.</summary>
     public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, id), Resource.DeduplicationIds);
 
+    /// <summary>The offsets of the named readers of a stream. They count towards the limits of the virtual host.</summary>
+    public StoredOffsets Offsets
+    {
+        get;
+        set
+        {
+            Host.Count(Resource.Offsets, value.ByName.Count - field.ByName.Count);
+            Host.Count(Resource.MemoryBytes, value.MemoryBytes - field.MemoryBytes);
+            field = value;
+        }
+    } = StoredOffsets.None;
+
+    public bool IsStream => Settings.IsStream;
+
     /// <summary>Whether the queue follows RaftMQ's own rules, not the rules of a classic or quorum queue.</summary>
     public bool IsNative => Settings.Type == QueueType.Native;
 
     /// <summary>Whether the queue refuses messages when it is full, instead of evicting older messages.</summary>
     public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
 
-    /// <summary>The messages and bytes that count towards the limits. Classic and quorum queues count only body bytes.</summary>
+    /// <summary>The messages that RabbitMQ's tools see as ready: the ready, isolated and blocked messages.</summary>
+    public (long Messages, long BodyBytes) Backlog => (
+        Messages.Ready + Messages.Isolated + Messages.Blocked,
+        Messages.BodyBytesOf(0) + Messages.BodyBytesOf(Holder.Isolated) + Messages.BodyBytesOf(Holder.Blocked));
+
+    /// <summary>The messages and bytes that count towards the limits. All types but Native count only body bytes.</summary>
     public (long Messages, long Bytes) Load
     {
         get
@@ -133,8 +152,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
                 return (Messages.Waiting, Messages.WaitingBytes);
             }
 
-            (long count, long bytes) = (Messages.Ready, Messages.BodyBytesOf(0));
-            (count, bytes) = (count + Messages.Isolated, bytes + Messages.BodyBytesOf(Holder.Isolated));
+            (long count, long bytes) = Backlog;
             if (!Rejects)
             {
                 // This queue evicts messages when it is full. Do not count delayed messages and dead letters here, because they
@@ -149,8 +167,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         }
     }
 
-    /// <summary>Whether the queue is over a limit and must evict ready messages.</summary>
-    public bool IsOverfull => !Rejects && Messages.Ready > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
+    /// <summary>Whether the queue is over a limit and must evict ready or blocked messages.</summary>
+    public bool IsOverfull =>
+        !Rejects && Messages.Ready + Messages.Blocked > 0 && ExceededLimit(0, 0) != QueueSetting.None && !IsHandingOver;
 
     /// <summary>
     /// Whether a quorum queue is changing its single active consumer, because the channel of the current consumer is closing. As
@@ -182,7 +201,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// The time to live that the queue applies to its stored messages, in milliseconds. Null for classic and quorum queues,
     /// because they copy their time to live into each message when the message arrives.
     /// </summary>
-    public long? StoredTimeToLiveMs => IsNative ? Settings.TimeToLiveMs : null;
+    public long? StoredTimeToLiveMs => IsNative || IsStream ? Settings.TimeToLiveMs : null;
 
     /// <summary>Whether serving the queue would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0
@@ -220,6 +239,16 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         }
 
         return found;
+    }
+
+    /// <summary>
+    /// The message that an overfull queue evicts. Blocked messages are evicted, too. Otherwise one stuck group would push out all
+    /// other groups. RabbitMQ evicts the head of the queue, even if the head has the highest priority.
+    /// </summary>
+    public StoredMessage NextToEvict()
+    {
+        _ = IsNative ? Messages.TryGetLeast(out StoredMessage victim) : Messages.TryGetReadyOrBlocked(0, out victim);
+        return !IsNative && victim.Holder == 0 && TryGetHead(out StoredMessage head) ? head : victim;
     }
 
     /// <summary>Advances <see cref="PriorityTurn"/> when a message that was never delivered leaves the ready set.</summary>
@@ -284,6 +313,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Ready = Messages.Ready + Messages.Isolated,
         Held = Messages.Held,
         Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
+        Blocked = Messages.Blocked,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Delivered = Deliveries.Total,
@@ -299,10 +329,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public QueueStatistics ToStatistics(ulong countedSince) => new(id, Host.Id, countedSince)
     {
-        Messages = new(Messages.Ready + Messages.Isolated, Messages.Held, Messages.Parked),
-        BodyBytes = new(
-            Messages.BodyBytesOf(0) + Messages.BodyBytesOf(Holder.Isolated), Messages.HeldBodyBytes,
-            Messages.BodyBytesOf(Holder.Parked)),
+        Messages = new(Backlog.Messages, Messages.Held, Messages.Parked),
+        BodyBytes = new(Backlog.BodyBytes, Messages.HeldBodyBytes, Messages.BodyBytesOf(Holder.Parked)),
         Enqueued = Counters.Published,
         Accepted = Counters.Accepted,
         Deliveries = Deliveries,
@@ -317,6 +345,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Held = Messages.Held,
         Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
         Isolated = Messages.Isolated,
+        Blocked = Messages.Blocked,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Counters = Counters,

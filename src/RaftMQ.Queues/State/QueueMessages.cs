@@ -8,12 +8,16 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class QueueMessages
 {
+    /// <summary>The maximum number of groups that a list of blocking messages compares.</summary>
+    private const int MaxListedGroups = 2_000;
+
     private readonly SortedPages<ulong, Message> _ready;
     private readonly SortedPages<ulong, Hold> _held;
     private readonly PairSet _deadlines;
     private readonly PairSet _byHolder;
     private readonly OriginPages _origins;
-    private readonly SharedBodies _sharedBodies;
+    private readonly EngineMemory _memory;
+    private readonly uint _queue;
     private readonly VirtualHostState _host;
 
     /// <summary>
@@ -29,7 +33,7 @@ internal sealed class QueueMessages
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>
-    /// The total size of the delayed and isolated messages, in bytes. The queue itself holds these messages, but they count
+    /// The total size of the delayed, isolated and blocked messages, in bytes. The queue itself holds them, but they count
     /// towards <see cref="WaitingBytes"/>. An isolated message is a possible poison message that waits to be delivered alone.
     /// </summary>
     private long _waitingHeldBytes;
@@ -42,7 +46,7 @@ internal sealed class QueueMessages
 
     public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
     {
-        (_sharedBodies, _host) = (memory.SharedBodies, host);
+        (_memory, _host, _queue) = (memory, host, queue);
         _ready = new SortedPages<ulong, Message>(memory.Ready, Identity.Of(Identity.Ready, queue));
         _held = new SortedPages<ulong, Hold>(memory.Held, Identity.Of(Identity.Held, queue));
         _deadlines = new PairSet(memory.Indexes);
@@ -60,6 +64,8 @@ internal sealed class QueueMessages
 
     public long Isolated => _heldByQueue[Holder.Isolated];
 
+    public long Blocked => _heldByQueue[Holder.Blocked];
+
     public long Parked => _heldByQueue[Holder.Parked];
 
     /// <summary>How many dead letters wait to be sent.</summary>
@@ -68,13 +74,13 @@ internal sealed class QueueMessages
     /// <summary>How many dead letters have found no queue with space, and are retried.</summary>
     public long Retried => _heldByQueue[Holder.Retried];
 
-    public long Held => _held.Count - Delayed - Isolated - Parked - DeadLetters - Retried;
+    public long Held => _held.Count - Delayed - Isolated - Blocked - Parked - DeadLetters - Retried;
 
     /// <summary>The <see cref="Footprint"/> of one more message, without its origin and its body.</summary>
     public int BytesOfNext => Footprint.Message + (_counted < Footprint.EarlyMessages ? Footprint.EarlyMessage : 0);
 
     /// <summary>How many messages count towards the limits of the queue.</summary>
-    public long Waiting => Ready + Delayed + Isolated;
+    public long Waiting => Ready + Delayed + Isolated + Blocked;
 
     /// <summary>The bytes of the <see cref="Waiting"/> messages.</summary>
     public long WaitingBytes => _ready.Bytes + _waitingHeldBytes;
@@ -83,12 +89,15 @@ internal sealed class QueueMessages
     public long HeldBodyBytes { get; private set; }
 
     /// <summary>The <see cref="Footprint"/> of all messages, without their origins.</summary>
-    public long MemoryBytes => BytesOf(_counted);
+    public long MemoryBytes => BytesOf(_counted) + QueueGroups.BytesOf(Groups?.Count ?? 0);
 
     /// <summary>How many messages have a shared body.</summary>
     public long Shared { get; private set; }
 
-    public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash;
+    /// <summary>Null until a message of the queue has had a group.</summary>
+    public QueueGroups? Groups { get; private set; }
+
+    public ulong Hash => _ready.Hash + _held.Hash + _origins.Hash + (Groups?.Hash ?? 0);
 
     /// <summary>
     /// The total body size of the messages of one holder, in bytes. The holder is one of <see cref="Holder.Delayed"/> to
@@ -114,7 +123,7 @@ internal sealed class QueueMessages
 
         if (Holder.IsQueue(holder))
         {
-            CountHeldByQueue(holder, message, 1);
+            CountHeldByQueue(holder, position, message, 1);
         }
         else
         {
@@ -140,7 +149,7 @@ internal sealed class QueueMessages
 
         if (Holder.IsQueue(stored.Holder))
         {
-            CountHeldByQueue(stored.Holder, stored.Message, -1);
+            CountHeldByQueue(stored.Holder, stored.Position, stored.Message, -1);
         }
         else
         {
@@ -153,6 +162,10 @@ internal sealed class QueueMessages
     /// </summary>
     public void CountNew(in Message message) => CountInHost(message, 1);
 
+    /// <summary>Stores the group of a message. Call this before the message is blocked.</summary>
+    public void AddGroup(ulong position, GroupMember member) =>
+        (Groups ??= new QueueGroups(_memory, _host, _queue)).Add(position, member);
+
     /// <summary>Stores the origin of a message.</summary>
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
@@ -163,11 +176,12 @@ internal sealed class QueueMessages
     public Origin? OriginOf(ulong position, in Message message) => message.HasOrigin ? _origins.Find(position) : null;
 
     /// <summary>
-    /// Subtracts a message that has left the queue from the usage of the virtual host, and removes the origin of the message.
+    /// Subtracts a message that has left the queue from the usage of the virtual host, and removes its origin and group.
     /// </summary>
     public void Forget(ulong position, in Message message)
     {
         CountInHost(message, -1);
+        Groups?.Remove(position);
         if (message.HasOrigin)
         {
             _origins.Remove(position);
@@ -186,6 +200,7 @@ internal sealed class QueueMessages
         _deadlines.Clear();
         _byHolder.Clear();
         _origins.Clear();
+        Groups?.Clear();
         Array.Clear(_heldByQueue);
         Array.Clear(_bodyBytes);
         (_waitingHeldBytes, _counted, HeldBodyBytes) = (0, 0, 0);
@@ -215,19 +230,33 @@ internal sealed class QueueMessages
 
     public bool TryGetFirstReady(out StoredMessage stored) => TryGetReadyFrom(0, out stored);
 
-    /// <summary>Finds the oldest ready message of the lowest priority.</summary>
-    public bool TryGetLeastReady(out StoredMessage stored)
+    /// <summary>Finds the oldest message of the lowest priority among the ready and blocked messages.</summary>
+    public bool TryGetLeast(out StoredMessage stored)
     {
         // Binary search. Lower priorities sort later, so a lookup from the start of priority p finds a message only if some
         // message has priority p or lower.
-        (int low, int high) = (0, TryGetFirstReady(out stored) ? Position.PriorityOf(stored.Position) : 0);
+        (int low, int high) = (0, TryGetReadyOrBlocked(0, out stored) ? Position.PriorityOf(stored.Position) : 0);
         while (low < high)
         {
             int middle = (low + high) / 2;
-            (low, high) = TryGetReadyFrom(Position.Of(middle, 0), out _) ? (low, middle) : (middle + 1, high);
+            (low, high) = TryGetReadyOrBlocked(Position.Of(middle, 0), out _) ? (low, middle) : (middle + 1, high);
         }
 
-        return TryGetReadyFrom(Position.Of(low, 0), out stored);
+        return TryGetReadyOrBlocked(Position.Of(low, 0), out stored);
+    }
+
+    /// <summary>Finds the first ready or blocked message at or after a position.</summary>
+    public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
+    {
+        bool isReady = TryGetReadyFrom(position, out stored);
+        if (Blocked > 0 && TryGetFirstOf(Holder.Blocked, position, out StoredMessage blocked)
+            && (!isReady || blocked.Position < stored.Position))
+        {
+            stored = blocked;
+            return true;
+        }
+
+        return isReady;
     }
 
     /// <summary>Finds the first ready message at or after a position.</summary>
@@ -273,12 +302,15 @@ internal sealed class QueueMessages
     {
         MessageState.Delayed => HeldBy(Holder.Retried).Concat(HeldBy(Holder.DeadLetter)).Concat(HeldBy(Holder.Delayed)),
         MessageState.Parked => HeldBy(Holder.Parked),
+        MessageState.Blocked => HeldBy(Holder.Blocked),
+        MessageState.Blocking => Blocking(),
         MessageState.Held => HeldByOthers(),
         _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
     };
 
     /// <summary>Recalculates the hash.</summary>
-    public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash();
+    public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
+        + (Groups?.ComputeHash() ?? 0);
 
     /// <summary>The messages of one holder by position. Do not change the queue during the enumeration.</summary>
     public IEnumerable<StoredMessage> HeldBy(ulong holder)
@@ -294,6 +326,27 @@ internal sealed class QueueMessages
         for (ulong from = 0; TryGetReadyFrom(from, out StoredMessage next); from = next.Position + 1)
         {
             yield return next;
+        }
+    }
+
+    /// <summary>
+    /// The oldest active message of each group that has blocked messages. The group of the first blocked message comes first, and
+    /// costs no scan. Some other groups follow, the oldest message first.
+    /// </summary>
+    private IEnumerable<StoredMessage> Blocking()
+    {
+        if (!TryGetFirstOf(Holder.Blocked, 0, out StoredMessage blocked))
+        {
+            yield break;
+        }
+
+        ulong first = Groups!.Find(blocked.Position)!.Value.Group;
+        IEnumerable<ulong> others = Groups.BlockedGroups().Where(group => group != first).Take(MaxListedGroups)
+            .Select(group => Groups.FirstActive(group)!.Value).OrderBy(Position.SequenceOf);
+        foreach (ulong position in others.Prepend(Groups.FirstActive(first)!.Value))
+        {
+            TryGet(position, out StoredMessage active);
+            yield return active;
         }
     }
 
@@ -328,7 +381,7 @@ internal sealed class QueueMessages
         _host.Count(Resource.MemoryBytes, BytesOf(_counted + sign) - BytesOf(_counted));
         _counted += sign;
         Shared += message.IsShared ? sign : 0;
-        if (!message.IsShared || _sharedBodies.Count(message, sign))
+        if (!message.IsShared || _memory.SharedBodies.Count(message, sign))
         {
             _host.Count(Resource.Bytes, sign * (long)message.Length);
             _host.Count(Resource.MemoryBytes, message.IsShared ? sign * Footprint.SharedBody : 0);
@@ -338,10 +391,14 @@ internal sealed class QueueMessages
     private static long BytesOf(long messages) =>
         (messages * Footprint.Message) + (Math.Min(messages, Footprint.EarlyMessages) * Footprint.EarlyMessage);
 
-    private void CountHeldByQueue(ulong holder, in Message message, int sign)
+    private void CountHeldByQueue(ulong holder, ulong position, in Message message, int sign)
     {
         _heldByQueue[holder] += sign;
         _bodyBytes[holder] += sign * (long)message.BodyLength;
-        _waitingHeldBytes += holder is Holder.Delayed or Holder.Isolated ? sign * (long)message.Length : 0;
+        _waitingHeldBytes += holder is Holder.Delayed or Holder.Isolated or Holder.Blocked ? sign * (long)message.Length : 0;
+        if (holder == Holder.Blocked)
+        {
+            Groups!.IndexBlocked(position, sign);
+        }
     }
 }

@@ -15,14 +15,18 @@ internal sealed class ContentLoader(ReplicaContext context)
     /// <summary>The maximum number of messages in one read. Each message may need a separate disk access.</summary>
     private const int MaxMessagesPerLoad = 1_024;
 
+    /// <summary>The maximum number of stream readers in one read. So replays hardly delay the deliveries of queues.</summary>
+    private const int MaxReplaysPerLoad = 2;
+
     private readonly Queue<PartialRead> _waiting = new();
+    private readonly Queue<PartialRead> _replays = new();
     private readonly List<PartialRead> _loading = [];
 
     /// <summary>The messages that the disk is reading now, in log order.</summary>
     private (PartialRead Partial, int Place)[] _asked = [];
 
     /// <summary>Whether a request waits for the disk.</summary>
-    public bool IsBusy => _waiting.Count > 0 || _loading.Count > 0;
+    public bool IsBusy => _waiting.Count > 0 || _replays.Count > 0 || _loading.Count > 0;
 
     /// <summary>Returns the messages of a request, if all of them are in memory.</summary>
     /// <returns>Null if the request has to wait until they are read from disk.</returns>
@@ -48,7 +52,7 @@ internal sealed class ContentLoader(ReplicaContext context)
             return messages;
         }
 
-        _waiting.Enqueue(new PartialRead(request, messages, missing));
+        (request.Received[missing[0]].IsOfStream ? _replays : _waiting).Enqueue(new PartialRead(request, messages, missing));
         return null;
     }
 
@@ -57,7 +61,7 @@ internal sealed class ContentLoader(ReplicaContext context)
     /// snapshot would allow the log entry with that payload to be deleted. Reads that were already passed to the disk do not
     /// count, because the disk completes these reads before it writes a snapshot.
     /// </summary>
-    public bool IsWaitingUpTo(LogIndex index) => _waiting.Any(waiting => waiting.Request.AppliedIndex <= index);
+    public bool IsWaitingUpTo(LogIndex index) => _waiting.Concat(_replays).Any(waiting => waiting.Request.AppliedIndex <= index);
 
     /// <summary>Gives the disk the next read, unless a read is in progress.</summary>
     public void LoadNext()
@@ -67,24 +71,8 @@ internal sealed class ContentLoader(ReplicaContext context)
             return;
         }
 
-        (int messages, long bytes) = (0, 0);
-        while (_waiting.TryPeek(out PartialRead? next))
-        {
-            long more = next.Request.HasEnded ? 0 : next.Missing.Sum(place => next.Request.Received[place].Message.Length);
-            bool fits = messages + next.Missing.Count <= MaxMessagesPerLoad && bytes + more <= context.Options.BodyLoadBytes;
-            if (_loading.Count > 0 && !fits)
-            {
-                break;
-            }
-
-            _waiting.Dequeue();
-            if (!next.Request.HasEnded)
-            {
-                _loading.Add(next);
-                (messages, bytes) = (messages + next.Missing.Count, bytes + more);
-            }
-        }
-
+        Take(_waiting, int.MaxValue);
+        Take(_replays, MaxReplaysPerLoad);
         if (_loading.Count > 0)
         {
             _asked = [.. _loading.SelectMany(partial => partial.Missing.Select(place => (partial, place)))
@@ -113,6 +101,28 @@ internal sealed class ContentLoader(ReplicaContext context)
         _loading.Clear();
         _asked = [];
         return loaded;
+    }
+
+    /// <summary>Adds the first request of a line to the next read, and further requests while they fit.</summary>
+    private void Take(Queue<PartialRead> line, int maxRequests)
+    {
+        (int requests, int messages, long bytes) = (0, 0, 0);
+        while (requests < maxRequests && line.TryPeek(out PartialRead? next))
+        {
+            long more = next.Request.HasEnded ? 0 : next.Missing.Sum(place => next.Request.Received[place].Message.Length);
+            bool fits = messages + next.Missing.Count <= MaxMessagesPerLoad && bytes + more <= context.Options.BodyLoadBytes;
+            if (requests > 0 && !fits)
+            {
+                break;
+            }
+
+            line.Dequeue();
+            if (!next.Request.HasEnded)
+            {
+                _loading.Add(next);
+                (requests, messages, bytes) = (requests + 1, messages + next.Missing.Count, bytes + more);
+            }
+        }
     }
 
     /// <summary>

@@ -67,7 +67,9 @@ internal sealed class BatchSender
         ((IBatchedRequest)operation).IsSent = false;
         _window.Waiting.Add(operation);
         _mayHaveMoreToSend = true;
-        if (operation.Request.MayLinger && _lingering.Count++ == 0)
+
+        // In a queue with groups, the next message waits for the acknowledgement.
+        if (operation.Request.MayLinger && !_context.Machine.HasGroups(operation.Request.SettledQueue) && _lingering.Count++ == 0)
         {
             _lingering.UntilMs = _context.NowMs + _context.Options.LingerMilliseconds;
         }

@@ -15,7 +15,8 @@ public interface IDeliveryTarget
     uint Session { get; }
 
     /// <summary>Called when the consumer was created. Its first message comes after this call.</summary>
-    void OnSubscribed();
+    /// <param name="result">The result of the request that has created the consumer.</param>
+    void OnSubscribed(in RequestResult result);
 
     /// <summary>Passes a delivered message to the consumer.</summary>
     /// <param name="content">

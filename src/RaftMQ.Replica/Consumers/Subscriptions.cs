@@ -34,7 +34,7 @@ internal sealed class Subscriptions(ReplicaContext context)
                 && results.Requests[place].Refusal == Refusal.None)
             {
                 _targets[Holder.Of(run, consumer.Id)] = consumer;
-                consumer.OnSubscribed();
+                consumer.OnSubscribed(results.Requests[place]);
             }
 
             place += count;

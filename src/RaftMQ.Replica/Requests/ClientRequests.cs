@@ -20,13 +20,14 @@ internal sealed class ClientRequests(
     DiskCapacity capacity)
 {
     private readonly LongPolls _polls = new(context, deadlines, batches);
+    private readonly StreamPolls _streamPolls = new(context, deadlines);
     private readonly Subscriptions _subscriptions = new(context);
 
     /// <summary>Whether requests are in flight or wait for their payloads. An orderly stop waits for these requests.</summary>
     public bool IsBusy => batches.HasSent || contents.IsBusy;
 
     /// <summary>Whether a client of this node waits for a message.</summary>
-    public bool AwaitsMessages => _polls.Any || _subscriptions.Any;
+    public bool AwaitsMessages => _polls.Any || _streamPolls.Any || _subscriptions.Any;
 
     /// <summary>Starts an operation that a client of this node has sent.</summary>
     public void Start(PendingOperation operation)
@@ -47,6 +48,9 @@ internal sealed class ClientRequests(
             batches.Add(operation);
         }
     }
+
+    /// <summary>Lets a reader wait at the end of a stream.</summary>
+    public void Start(PendingAppend poll) => _streamPolls.Start(poll);
 
     /// <summary>Ends a request whose client has disconnected.</summary>
     public void Cancel(PendingRequest request)
@@ -75,6 +79,10 @@ internal sealed class ClientRequests(
             if (due is PendingOperation operation)
             {
                 Expire(operation);
+            }
+            else if (due is PendingAppend poll)
+            {
+                _streamPolls.End(poll, RequestOutcome.Replied);
             }
             else
             {
@@ -126,6 +134,7 @@ internal sealed class ClientRequests(
     /// </summary>
     public void EndLongPolls()
     {
+        _streamPolls.EndAll(RequestOutcome.NoLeader);
         foreach (PendingOperation receive in _polls.All())
         {
             GiveUp(receive, RequestOutcome.NoLeader);
@@ -158,6 +167,7 @@ internal sealed class ClientRequests(
         foreach (uint queue in results.ReadyQueues)
         {
             _polls.Wake(queue);
+            _streamPolls.Wake(queue);
         }
 
         if (run != 0 && batches.Run != run)
@@ -173,6 +183,7 @@ internal sealed class ClientRequests(
     public void OnSnapshotInstalled()
     {
         _subscriptions.OnLost();
+        _streamPolls.EndAll(RequestOutcome.Replied);
         foreach (PendingOperation operation in batches.OnSnapshotInstalled())
         {
             if (operation.HasEnded)
@@ -248,6 +259,10 @@ internal sealed class ClientRequests(
         {
             Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
         }
+        else if (request is PendingAppend poll)
+        {
+            _streamPolls.End(poll, ifNotDone);
+        }
         else
         {
             reads.End(request, ifNotDone);
@@ -308,11 +323,12 @@ internal sealed class ClientRequests(
     /// <summary>
     /// Whether the queue looks empty in this node's state, so that a receive request needs no log entry. Always false for a queue
     /// that expires when unused, because the log must record each use. Also false for a queue that may refuse the request: an
-    /// exclusive queue, or a queue with a single active consumer.
+    /// exclusive queue, a stream, or a queue with a single active consumer. Also false while messages are blocked, because the
+    /// request must follow the client's earlier acknowledgement, which activates one of them.
     /// </summary>
     private bool LooksEmpty(QueueName name) => !context.Machine.CanReceiveFrom(name)
         && context.Machine.FindQueue(name) is null or
-        { Owner: 0, Settings: { ExpiresUnusedMs: 0, SingleActiveConsumer: false } };
+        { Owner: 0, Blocked: 0, Settings: { ExpiresUnusedMs: 0, IsStream: false, SingleActiveConsumer: false } };
 
     private void OnApplied(PendingOperation operation, EngineResults results, in RequestResult reply, LogIndex index)
     {

@@ -44,6 +44,9 @@ public readonly record struct QueueRequest
     /// </summary>
     public QueueName? ReceivesFrom { get; private init; }
 
+    /// <summary>The id of the queue of a settle request; otherwise 0.</summary>
+    internal uint SettledQueue { get; private init; }
+
     /// <summary>How long a receive request waits for a message if there is none, in milliseconds. 0 means no waiting.</summary>
     public int WaitMs { get; init; }
 
@@ -90,6 +93,7 @@ public readonly record struct QueueRequest
             },
             Key = key,
             ReceivesFrom = operation is Receive receive && key.IsEmpty ? receive.Queue : null,
+            SettledQueue = operation is Settle settle ? settle.Queue : 0,
             AddsToQueues = operation.NeedsSpace,
         };
 }

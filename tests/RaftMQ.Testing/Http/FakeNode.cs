@@ -192,6 +192,11 @@ internal sealed class FakeNode : IQueueService
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation) =>
         ReadAsync<IReadOnlyList<ReceivedMessage>>(queues => [.. find(queues).Select(Queues.MessageOf)], cancellation);
 
+    /// <summary>Ends at once, so the reader polls. Tests of waiting use a real node.</summary>
+    public ValueTask<RequestOutcome> WaitForAppendAsync(
+        uint stream, long nextOffset, int waitMs, CancellationToken cancellation) =>
+        new(cancellation.IsCancellationRequested ? RequestOutcome.Cancelled : RequestOutcome.Replied);
+
     /// <summary>The hash of the state, and the index of its last entry.</summary>
     public (ulong Hash, ulong Index) State
     {

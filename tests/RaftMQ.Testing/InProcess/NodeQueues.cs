@@ -86,6 +86,10 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
         node.ReadLocalAsync(read, cancellation);
 
+    public ValueTask<RequestOutcome> WaitForAppendAsync(
+        uint stream, long nextOffset, int waitMs, CancellationToken cancellation) =>
+        node.WaitForAppendAsync(stream, nextOffset, waitMs, cancellation);
+
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
         node.ChangeAsync(change, cancellation);
 

@@ -19,7 +19,7 @@ internal sealed class SimulatedConsumer(uint id, uint session, SimulatedOutbox o
     /// <summary>Why the replica ended the subscription; null if the subscription has not ended.</summary>
     public SubscriptionEnd? End { get; private set; }
 
-    public void OnSubscribed() => HasSubscribed = true;
+    public void OnSubscribed(in RequestResult result) => HasSubscribed = true;
 
     public void Deliver(in Delivery delivery, ReadOnlyMemory<byte> content)
     {

@@ -4,6 +4,7 @@ using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
@@ -16,6 +17,7 @@ internal enum FieldKind
     Number,
     Flag,
     Text,
+    NumberOrText,
 
     /// <summary>A message payload: a string that may have many megabytes, and is therefore decoded only once.</summary>
     Payload,
@@ -141,6 +143,7 @@ internal sealed record FieldRule(string Name, FieldKind Kind)
     private static FieldRule OfType(string name, Type type) =>
         type == typeof(bool) ? new(name, FieldKind.Flag)
         : type == typeof(string) ? new(name, FieldKind.Text)
+        : type == typeof(JsonValue) ? new(name, FieldKind.NumberOrText) { Max = FieldBounds.MaxTextBytes }
         : type == typeof(Utf8String) ? new(name, FieldKind.Payload)
         : type == typeof(JsonElement) ? new(name, FieldKind.Headers)
         : type == typeof(int) ? new(name, FieldKind.Number) { Max = int.MaxValue }

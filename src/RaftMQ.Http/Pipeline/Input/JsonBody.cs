@@ -144,13 +144,14 @@ internal static class JsonBody
             {
                 case (_, JsonValueKind.Null) when rule.AcceptsNull:
                 case (FieldKind.Flag, JsonValueKind.True or JsonValueKind.False):
+                case (FieldKind.NumberOrText, JsonValueKind.Number):
                 case (FieldKind.Payload, JsonValueKind.String):
                 case (FieldKind.Headers, JsonValueKind.Object):
                     break;
                 case (FieldKind.Number, JsonValueKind.Number):
                     rule.RequireNumber("field", value.TryGetInt64(out long number) ? number : null);
                     break;
-                case (FieldKind.Text, JsonValueKind.String):
+                case (FieldKind.Text or FieldKind.NumberOrText, JsonValueKind.String):
                     rule.RequireText("field", new Utf8String(BoundedJson.Utf8Of(value)));
                     break;
                 case (FieldKind.Object, _):
@@ -183,6 +184,7 @@ internal static class JsonBody
         private static string Describe(FieldKind kind) => kind switch
         {
             FieldKind.Number => "a number",
+            FieldKind.NumberOrText => "a number or a string",
             FieldKind.Flag => "true or false",
             FieldKind.Text or FieldKind.Payload => "a string",
             FieldKind.Headers or FieldKind.Object => "an object",

@@ -1,0 +1,172 @@
+using System.Collections.Immutable;
+using RaftMQ.Broker.Consumers;
+using RaftMQ.Broker.Streams;
+using RaftMQ.Node.Telemetry;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Broker;
+
+// Reading streams. A reader sees what its own node has applied. Applied entries are committed, so a node may be late, but it is
+// never wrong.
+public sealed partial class BrokerSession
+{
+    /// <summary>Reads messages of a stream, at most 1 MiB or one larger message. Needs the read permission.</summary>
+    /// <exception cref="ProblemException">The queue is no stream, or the start is after its end.</exception>
+    public async Task<StreamMessages> ReadStreamAsync(QueueName queue, ReadOptions options)
+    {
+        await Caller.RequireReadAsync(queue, Aborted);
+        (uint id, long offset, long end) = await QueryStreamAsync(queue, (state, stream) =>
+            (stream.Id, StoredIn(stream, options.Reader) ?? options.Start.OffsetIn(stream, stream.NextOffset, NowMsOf(state)),
+                stream.NextOffset));
+        if (offset > end)
+        {
+            throw Refused(new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = end }, queue);
+        }
+
+        if (offset == end && options.WaitMs > 0)
+        {
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
+            RequestOutcome outcome = await Node.WaitForAppendAsync(id, end, options.WaitMs, waiting.Token);
+            outcome = options.StopWaiting.IsCancellationRequested ? RequestOutcome.Stopping : outcome;
+            Accept(new OperationResult(outcome, Node.Status.Leader), Usual($"{queue}"));
+
+            // The permission may have ended during the wait.
+            await Caller.RequireReadAsync(queue, Aborted);
+        }
+
+        await _connection.ReserveResponseAsync();
+        StreamPage? page = null;
+        IReadOnlyList<ReceivedMessage> messages = ValueOf(await Node.ReadMessagesAsync(
+            state => (page = StreamPage.Read(state, id, offset, options.MaxMessages))?.Deliveries ?? [], isLocal: true, Aborted));
+        long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).From - offset;
+
+        // A client without a name that starts at 0 only asks for everything.
+        _broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
+        MessageSpans.RecordDeliveries(queue, messages, _connection.Protocol);
+        return new StreamMessages(messages, page.Next, skipped);
+    }
+
+    /// <summary>The stored offsets of a stream, by the names of their readers, and the next offset of the stream.</summary>
+    public async Task<(ImmutableSortedDictionary<Utf8Text, long> ByReader, long End)> ListOffsetsAsync(QueueName queue)
+    {
+        await RequireVisibleAsync(queue.VirtualHost);
+        return await QueryStreamAsync(queue, (_, stream) => (stream.StoredOffsets, stream.NextOffset));
+    }
+
+    /// <summary>Stores where a named reader continues. Needs the read permission.</summary>
+    /// <param name="offset">The first message that the reader still needs. Null removes the name.</param>
+    public async Task StoreOffsetAsync(QueueName queue, Utf8Text reader, long? offset, string? key = null) =>
+        await ExecuteAsync(new StoreOffset(queue, reader, offset), $"{queue}", key);
+
+    /// <summary>
+    /// Creates the cursor of a consumer that has just subscribed. A new named reader stores its start first, so that it misses
+    /// nothing if it fails before its first acknowledgement.
+    /// </summary>
+    internal async Task<StreamCursor> OpenCursorAsync(
+        QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
+    {
+        (long? stored, long start, long end) = ValueOf(await Node.ReadLocalAsync(Locate, Aborted))
+            ?? throw Refused(new RequestResult { Refusal = Refusal.NoSuchQueue }, queue);
+        StoreOffset? store = arguments.Reader is not { } reader ? null
+            : new StoreOffset(queue, reader, stored ?? Math.Min(start, end)) { QueueId = subscribed.QueueId };
+        if (store is { } first && stored is null)
+        {
+            await ExecuteAsync(first, $"{queue}");
+        }
+
+        return new StreamCursor(this, subscribed.QueueId, stored ?? start, prefetch, store);
+
+        (long?, long, long)? Locate(QueueEngine state) => state.FindStream(subscribed.QueueId) is not { } stream ? null : (
+            StoredIn(stream, arguments.Reader),
+            Math.Max(arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state)), stream.FirstOffset),
+            stream.NextOffset);
+    }
+
+    /// <summary>
+    /// Reads the next messages for a cursor, and retries while the node is busy. The page keeps no payload: the consumer loads
+    /// payloads as fast as its socket accepts them.
+    /// </summary>
+    /// <returns>Null if the stream was deleted.</returns>
+    internal async Task<StreamPage?> ReadPageAsync(
+        uint stream, long offset, int maxMessages, StreamArguments arguments, CancellationToken stopped)
+    {
+        (StreamPage? page, string user) = (null, Caller.Login.User);
+        while (true)
+        {
+            await _broker.StreamReads.EnterAsync(user, stopped);
+            try
+            {
+                if ((await Node.ReadMessagesAsync(FindToFilter, isLocal: true, stopped)).Value is { } loaded)
+                {
+                    _broker.StreamGaps.Record(stream, page?.From - offset ?? 0);
+                    return page is null || !arguments.HasFilter ? page : page with
+                    {
+                        Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
+                    };
+                }
+            }
+            finally
+            {
+                _broker.StreamReads.Leave(user);
+            }
+
+            await Task.Delay(_retryInterval, stopped);
+        }
+
+        Delivery[] FindToFilter(QueueEngine state)
+        {
+            page = StreamPage.Read(state, stream, offset, maxMessages);
+            return page is not null && arguments.HasFilter ? page.Deliveries : [];
+        }
+    }
+
+    /// <summary>Waits until a cursor at the end of a stream should read again.</summary>
+    internal async Task WaitForAppendAsync(uint stream, long end, CancellationToken stopped)
+    {
+        if (await Node.WaitForAppendAsync(stream, end, int.MaxValue, stopped) != RequestOutcome.Replied)
+        {
+            await Task.Delay(_retryInterval, stopped);
+        }
+    }
+
+    private static long? StoredIn(StreamView stream, Utf8Text? reader) =>
+        reader is { } name && stream.StoredOffsets.TryGetValue(name, out long offset) ? offset : null;
+
+    private static ProblemException Refused(in RequestResult reply, QueueName queue) =>
+        new(Outcomes.ProblemOf(reply, $"{queue}")! with { Refusal = reply.Refusal });
+
+    /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
+    private long NowMsOf(QueueEngine state) => Node.Status.LogTimeOffsetMs + Environment.TickCount64 ?? state.LastTimeMs;
+
+    private async Task<T> QueryStreamAsync<T>(QueueName queue, Func<QueueEngine, StreamView, T> query)
+        where T : struct
+    {
+        (T value, Refusal refusal) = await ReadAsync(state => state.FindStream(queue) is { } stream
+            ? (query(state, stream), Refusal.None)
+            : (default, state.FindQueue(queue) is null ? Refusal.NoSuchQueue : Refusal.NotStream));
+        return refusal == Refusal.None ? value : throw Refused(new RequestResult { Refusal = refusal }, queue);
+    }
+}
+
+/// <summary>The options of one read of a stream.</summary>
+/// <param name="Start">Where the read begins, unless the <see cref="Reader"/> has a stored offset.</param>
+/// <param name="MaxMessages">1 to 1,000.</param>
+public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
+{
+    /// <summary>The name of a stored offset. The read does not change the offset.</summary>
+    public Utf8Text? Reader { get; init; }
+
+    /// <summary>How long to wait for a message at the end of the stream, in milliseconds.</summary>
+    public int WaitMs { get; init; }
+
+    /// <inheritdoc cref="ReceiveOptions.StopWaiting"/>
+    public CancellationToken StopWaiting { get; init; }
+}
+
+/// <summary>Consecutive messages of a stream.</summary>
+/// <param name="Next">The offset at which the next read continues.</param>
+/// <param name="Skipped">How many messages at the wanted start had left the stream already.</param>
+public sealed record StreamMessages(IReadOnlyList<ReceivedMessage> Messages, long Next, long Skipped);

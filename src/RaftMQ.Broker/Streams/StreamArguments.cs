@@ -1,0 +1,80 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Broker.Streams;
+
+/// <summary>What a consumer of a stream asks for, in the arguments of <c>basic.consume</c>.</summary>
+public sealed record StreamArguments
+{
+    /// <summary>The argument with the start of a consumer, and the header with the offset of a delivery.</summary>
+    public const string Offset = "x-stream-offset";
+
+    private const string Filter = "x-stream-filter";
+    private const string MatchUnfiltered = "x-stream-match-unfiltered";
+    private const string Tracking = "x-stream-automatic-offset-tracking";
+    private const int MaxFilterValues = 1_000;
+
+    /// <summary>All new messages, and no stored offset.</summary>
+    public static StreamArguments None { get; } = new();
+
+    internal StreamStart Start { get; private init; }
+
+    /// <summary>The name under which the cluster stores the consumer's offset; null for none.</summary>
+    internal Utf8Text? Reader { get; private init; }
+
+    internal bool HasFilter => Values is not null;
+
+    private HashSet<Utf8Text>? Values { get; init; }
+
+    private bool MatchesUnfiltered { get; init; }
+
+    /// <summary>The first of the arguments that only a stream accepts; null if there is none.</summary>
+    public static string? FirstIn(FieldTable arguments) =>
+        Array.Find([Offset, Filter, MatchUnfiltered, Tracking], name => QueueArguments.Find(arguments, name) is not null);
+
+    /// <summary>Reads and checks the arguments.</summary>
+    /// <param name="consumerTag">The tag that the client has chosen; empty for none.</param>
+    /// <exception cref="ProblemException">An argument has a value that is not allowed.</exception>
+    public static StreamArguments Read(QueueName queue, FieldTable arguments, string consumerTag)
+    {
+        return new StreamArguments
+        {
+            Start = QueueArguments.Find(arguments, Offset) is not { } offset ? default : StartOf(offset)
+                ?? throw Invalid(Offset, "use first, last, next, an offset from 0, a timestamp, or an interval such as 1h"),
+            Values = QueueArguments.Find(arguments, Filter) is not { } filter ? null : ValuesOf(filter)
+                ?? throw Invalid(Filter, $"use a text, or a list of 1 to {MaxFilterValues} texts"),
+            MatchesUnfiltered = IsOn(MatchUnfiltered),
+            Reader = !IsOn(Tracking) ? null : consumerTag.Length > 0 ? Utf8Text.Of(consumerTag)
+                : throw Invalid(Tracking, "set a consumer tag, which names the stored offset"),
+        };
+
+        bool IsOn(string name) => QueueArguments.Find(arguments, name) is { } flag
+            && (flag.ToObject() as bool? ?? throw Invalid(name, "use true or false"));
+
+        ProblemException Invalid(string name, string advice) =>
+            QueueArguments.Refused($"invalid arg '{name}' for queue '{queue}'", advice);
+    }
+
+    /// <summary>Whether a message passes the filter. Only valid with <see cref="HasFilter"/>.</summary>
+    internal bool Matches(in MessageContent content) =>
+        MessageProperties.FindHeader(content.Properties, "x-stream-filter-value"u8) is { Type: 'S' or 'x' } header
+            ? Values!.Contains(new Utf8Text(header.Value))
+            : MatchesUnfiltered;
+
+    private static StreamStart? StartOf(Field field) => (field.Type, field.ToObject()) switch
+    {
+        ('T', long seconds and >= 0) => StreamStart.AtTime(Math.Min(seconds, Message.MaxTimeMs) * 1_000),
+        (_, long offset and >= 0) => StreamStart.AtOffset(offset),
+        (_, string text) => StreamStart.Parse(text),
+        _ => null,
+    };
+
+    private static HashSet<Utf8Text>? ValuesOf(Field field) => field.ToObject() switch
+    {
+        string => [new Utf8Text(field.Value)],
+        List<object?> { Count: > 0 and <= MaxFilterValues } list when list.TrueForAll(value => value is string) =>
+            [.. list.Cast<string>().Select(Utf8Text.Of)],
+        _ => null,
+    };
+}

@@ -1,0 +1,45 @@
+using RaftMQ.Queues;
+
+namespace RaftMQ.Broker.Streams;
+
+/// <summary>Where a reader begins in a stream. The default value begins with the next published message.</summary>
+public readonly record struct StreamStart
+{
+    private readonly Kind _kind;
+    private readonly long _value;
+
+    private StreamStart(Kind kind, long value) => (_kind, _value) = (kind, value);
+
+    private enum Kind
+    {
+        BeforeEnd,
+        Offset,
+        Time,
+        Age,
+    }
+
+    /// <summary>The oldest message.</summary>
+    public static StreamStart First => AtTime(0);
+
+    /// <summary>The message with this offset, from 0.</summary>
+    public static StreamStart AtOffset(long offset) => new(Kind.Offset, offset);
+
+    /// <summary>The first message that was published at or after this log time, in milliseconds since 1970.</summary>
+    public static StreamStart AtTime(long timeMs) => new(Kind.Time, timeMs);
+
+    /// <summary>Reads <c>first</c>, <c>last</c>, <c>next</c> or an <see cref="Interval"/>; null for any other text.</summary>
+    public static StreamStart? Parse(string text) => text switch
+    {
+        "first" => First,
+        "last" => new StreamStart(Kind.BeforeEnd, 1),
+        "next" => new StreamStart(Kind.BeforeEnd, 0),
+        _ => Interval.ParseMs(text) is { } ageMs ? new StreamStart(Kind.Age, ageMs) : null,
+    };
+
+    /// <summary>The offset of the first message to read. Only <see cref="AtOffset"/> may be outside of the stream.</summary>
+    /// <param name="end">The next offset of the stream when the reader arrived.</param>
+    /// <param name="nowMs">The current log time.</param>
+    internal long OffsetIn(StreamView stream, long end, long nowMs) => _kind == Kind.Offset ? _value
+        : _kind == Kind.BeforeEnd ? Math.Max(end - _value, stream.FirstOffset)
+        : stream.OffsetAt(_kind == Kind.Age ? nowMs - _value : _value);
+}

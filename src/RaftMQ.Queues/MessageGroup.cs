@@ -1,0 +1,41 @@
+using System.IO.Hashing;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Pages;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Queues;
+
+/// <summary>How a message names its group (docs/decisions/0051).</summary>
+public static class MessageGroup
+{
+    /// <summary>The header with the name of the group: a text of 1 to 255 bytes.</summary>
+    public const string Header = "x-group-id";
+
+    private static readonly Utf8Text _header = Utf8Text.Of(Header);
+
+    /// <summary>The name of the group, for a message that has a group: its header, or else its original routing key.</summary>
+    public static Utf8Text NameOf(in MessageContent content) => new(HeaderOf(content)?.Value ?? content.RoutingKey);
+
+    internal static Field? HeaderOf(in MessageContent content) =>
+        MessageProperties.FindHeader(content.Properties, _header.Bytes.Span);
+
+    internal static bool IsValid(in Field header) => header is { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue };
+
+    /// <summary>A hash of 63 bits. Two groups with the same hash become one group: slower, but still in order.</summary>
+    internal static ulong IdOf(ReadOnlyMemory<byte> name) => XxHash3.HashToUInt64(name.Span) >> 1;
+}
+
+/// <summary>The group of one message, in 8 bytes.</summary>
+/// <param name="Bits">The id of the group, and the lowest bit for <see cref="IsActive"/>.</param>
+public readonly record struct GroupMember(ulong Bits) : IPageValue
+{
+    /// <summary>A hash of the group's name.</summary>
+    public ulong Group => Bits >> 1;
+
+    /// <summary>Whether the message counts towards <see cref="QueueSettings.MaxPerGroup"/>.</summary>
+    public bool IsActive => (Bits & 1) != 0;
+
+    uint IPageValue.Bytes => 0;
+
+    internal static GroupMember Of(ulong group, bool isActive) => new((group << 1) | (isActive ? 1UL : 0));
+}

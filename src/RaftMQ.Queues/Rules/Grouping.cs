@@ -1,0 +1,83 @@
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues.Rules;
+
+/// <summary>
+/// Decides when a message may be delivered (docs/decisions/0051). At most <see cref="QueueSettings.MaxPerGroup"/> messages of a
+/// group are <em>active</em>, and the queue holds the others as blocked. So any consumer may get any ready message, and no rule
+/// scans past a blocked group. A message stays active while a client holds it, and during its retry delay.
+/// </summary>
+internal sealed class Grouping(EngineState state, RequestScope scope)
+{
+    /// <summary>Bounds the work of a step. With two, a group fills the places of a raised limit as it moves.</summary>
+    private const int MaxActivations = 2;
+
+    /// <summary>
+    /// Makes a detached message ready, isolated or blocked. A message that returns gives up its place, too. Otherwise several
+    /// returning messages would exceed a limit that was lowered meanwhile.
+    /// </summary>
+    public void Join(Queue queue, ulong position, in Message message)
+    {
+        if (queue.Messages.Groups is not { } groups || groups.Find(position) is not { } member)
+        {
+            Offer(queue, position, message);
+            return;
+        }
+
+        scope.Work += Work.Group;
+        groups.SetActive(position, false);
+        if (HasSpace(queue, member.Group) && groups.FirstBlocked(member.Group) is null)
+        {
+            groups.SetActive(position, true);
+            Offer(queue, position, message);
+            return;
+        }
+
+        queue.Messages.AddHeld(position, message, Holder.Blocked, long.MaxValue);
+        Activate(queue, member.Group);
+    }
+
+    /// <summary>Gives the place of a message to the next one of its group. Called when it is removed or parked.</summary>
+    public void Leave(Queue queue, ulong position)
+    {
+        if (queue.Messages.Groups is { } groups && groups.Find(position) is { } member)
+        {
+            scope.Work += Work.Group;
+            groups.SetActive(position, false);
+            Activate(queue, member.Group);
+        }
+    }
+
+    private static bool HasSpace(Queue queue, ulong group) =>
+        queue.Settings.MaxPerGroup == 0 || queue.Messages.Groups!.CountActive(group) < queue.Settings.MaxPerGroup;
+
+    private void Activate(Queue queue, ulong group)
+    {
+        QueueGroups groups = queue.Messages.Groups!;
+        for (int i = 0; i < MaxActivations && HasSpace(queue, group) && groups.FirstBlocked(group) is { } position; i++)
+        {
+            scope.Work += Work.Group;
+            queue.Messages.TryGet(position, out StoredMessage blocked);
+            Invariant.Require(blocked.Holder == Holder.Blocked, "the index of a group has only blocked messages");
+            queue.Messages.Remove(blocked);
+            groups.SetActive(position, true);
+            Offer(queue, position, blocked.Message);
+        }
+    }
+
+    /// <summary>
+    /// Offers a message to consumers. A message that has failed often is isolated: it will be delivered alone, so that other
+    /// messages cannot fail with it.
+    /// </summary>
+    private void Offer(Queue queue, ulong position, in Message message)
+    {
+        if (queue.Settings is { IsolatePoison: true, MaxFailures: > 0 and var max } && message.Failures * 2 >= max)
+        {
+            queue.Messages.AddHeld(position, message, Holder.Isolated, state.NowMs + EngineLimits.IsolationMs);
+        }
+        else
+        {
+            queue.Messages.AddReady(position, message);
+        }
+    }
+}

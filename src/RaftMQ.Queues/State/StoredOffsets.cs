@@ -1,0 +1,32 @@
+using System.Collections.Immutable;
+
+namespace RaftMQ.Queues.State;
+
+/// <summary>The offsets of the named readers of a stream. Immutable, so a snapshot needs no copy.</summary>
+/// <param name="ByName">The offsets, sorted by the bytes of the names.</param>
+/// <param name="Hash">The sum of the hashes of all offsets with their names.</param>
+/// <param name="MemoryBytes">The <see cref="Footprint"/> of all offsets.</param>
+internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> ByName, ulong Hash, long MemoryBytes)
+{
+    public static StoredOffsets None { get; } = new(
+        ImmutableSortedDictionary.Create<Utf8Text, long>(
+            Comparer<Utf8Text>.Create((one, other) => one.Bytes.Span.SequenceCompareTo(other.Bytes.Span))),
+        0, 0);
+
+    public static int BytesOf(Utf8Text name) => Footprint.Offset + name.Bytes.Length;
+
+    public long? Find(Utf8Text name) => ByName.TryGetValue(name, out long offset) ? offset : null;
+
+    /// <summary>Returns a copy in which the name has the offset. Null removes the name.</summary>
+    /// <param name="queue">The id of the stream, for the hash.</param>
+    public StoredOffsets With(uint queue, Utf8Text name, long? offset)
+    {
+        ImmutableSortedDictionary<Utf8Text, long> changed =
+            offset is { } value ? ByName.SetItem(name.Copy(), value) : ByName.Remove(name);
+        return new StoredOffsets(
+            changed, Hash - HashOf(Find(name)) + HashOf(offset), MemoryBytes + ((changed.Count - ByName.Count) * BytesOf(name)));
+
+        ulong HashOf(long? stored) => stored is null ? 0
+            : RecordHash.Of(Identity.Of(Identity.Offset, queue), (ulong)stored, RecordHash.OfBytes(0, name.Bytes.Span));
+    }
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.State;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// Reads a stream, and changes nothing (docs/decisions/0052). The offset of a message is its sequence number minus one. Messages
+/// leave only at the head, so offsets have no gaps. A view is valid until the engine applies the next entry.
+/// </summary>
+public readonly struct StreamView
+{
+    private readonly Queue _queue;
+    private readonly long _nowMs;
+
+    internal StreamView(Queue queue, long nowMs) => (_queue, _nowMs) = (queue, nowMs);
+
+    /// <summary>The id of the queue. A stream that is deleted and declared again gets a new id.</summary>
+    public uint Id => _queue.Id;
+
+    /// <summary>The offset of the oldest message that has not expired; <see cref="NextOffset"/> if there is none.</summary>
+    public long FirstOffset => OffsetAt(0);
+
+    /// <summary>The offset that the next published message gets.</summary>
+    public long NextOffset => (long)_queue.NextSequence - 1;
+
+    /// <summary>The stored offsets by the names of their readers. Any thread may keep and read this table.</summary>
+    public ImmutableSortedDictionary<Utf8Text, long> StoredOffsets => _queue.Offsets.ByName;
+
+    /// <summary>The offset of the message at a <see cref="Position"/>.</summary>
+    public static long OffsetOf(ulong position) => (long)Position.SequenceOf(position) - 1;
+
+    /// <summary>
+    /// The offset of the first message that was published at or after a log time, and has not expired; <see cref="NextOffset"/>
+    /// if there is none. Times never fall, so this is a binary search.
+    /// </summary>
+    public long OffsetAt(long timeMs)
+    {
+        timeMs = Math.Max(timeMs, _nowMs - _queue.StoredTimeToLiveMs ?? 0);
+        (long low, long high) = (NextOffset - _queue.Messages.Ready, NextOffset);
+        while (low < high && At(low).Message.PublishedMs < timeMs)
+        {
+            long middle = low + ((high - low) / 2);
+            (low, high) = At(middle).Message.PublishedMs < timeMs ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
+    /// <summary>Returns consecutive messages from an offset, or from <see cref="FirstOffset"/> if that is later.</summary>
+    /// <param name="maxBytes">The maximum total length of the messages. The first message may be larger.</param>
+    public Delivery[] Read(long offset, int maxMessages, long maxBytes)
+    {
+        offset = Math.Max(offset, FirstOffset);
+        var found = new Delivery[Math.Clamp(NextOffset - offset, 0, maxMessages)];
+        for (int i = 0; i < found.Length; i++)
+        {
+            StoredMessage stored = At(offset + i);
+            maxBytes -= stored.Message.Length;
+            if (maxBytes < 0 && i > 0)
+            {
+                return found[..i];
+            }
+
+            found[i] = new Delivery(0, Id, stored.Position, stored.Message)
+            {
+                Origin = _queue.Messages.OriginOf(stored.Position, stored.Message),
+                IsOfStream = true,
+            };
+        }
+
+        return found;
+    }
+
+    private StoredMessage At(long offset)
+    {
+        bool exists = _queue.Messages.TryGet(Position.Of(0, (ulong)offset + 1), out StoredMessage stored);
+        Invariant.Require(exists && stored.Holder == 0, "a stream has no gap and no held message");
+        return stored;
+    }
+}

@@ -1,0 +1,100 @@
+using RaftMQ.Consensus;
+
+namespace RaftMQ.Replica.Requests;
+
+/// <summary>
+/// Holds the readers that wait at the end of a stream. They need no log entry. A new message wakes all readers of its stream.
+/// </summary>
+internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
+{
+    private readonly Dictionary<uint, LinkedList<PendingAppend>> _byStream = [];
+
+    public bool Any => _byStream.Count > 0;
+
+    public void Start(PendingAppend poll)
+    {
+        if (context.Refusal is not null || HasChanged(poll))
+        {
+            End(poll, context.Refusal ?? RequestOutcome.Replied);
+            return;
+        }
+
+        if (!_byStream.TryGetValue(poll.Stream, out LinkedList<PendingAppend>? polls))
+        {
+            _byStream.Add(poll.Stream, polls = new LinkedList<PendingAppend>());
+        }
+
+        poll.Place = polls.AddLast(poll);
+        deadlines.Set(poll, context.NowMs + poll.WaitMs);
+    }
+
+    /// <summary>Wakes the readers of a queue, if it is a stream that has grown. They all wait for the same offset.</summary>
+    public void Wake(uint queue)
+    {
+        while (_byStream.GetValueOrDefault(queue)?.First!.Value is { } poll && HasChanged(poll))
+        {
+            End(poll, RequestOutcome.Replied);
+        }
+    }
+
+    public void EndAll(RequestOutcome outcome)
+    {
+        PendingAppend[] all = Any ? [.. _byStream.OrderBy(stream => stream.Key).SelectMany(stream => stream.Value)] : [];
+        foreach (PendingAppend poll in all)
+        {
+            End(poll, outcome);
+        }
+    }
+
+    public void End(PendingAppend poll, RequestOutcome outcome)
+    {
+        if (poll.Place is { List: { } polls } place)
+        {
+            polls.Remove(place);
+            if (polls.Count == 0)
+            {
+                _byStream.Remove(poll.Stream);
+            }
+        }
+
+        deadlines.Remove(poll);
+        poll.Refuse(outcome, context.Core.Leader?.Node);
+        context.Ports.Complete(poll);
+    }
+
+    private bool HasChanged(PendingAppend poll) => context.Machine.FindStream(poll.Stream)?.NextOffset != poll.NextOffset;
+}
+
+/// <summary>
+/// Waits until this node has applied a new message of a stream. <see cref="RequestOutcome.Replied"/> means that the reader should
+/// read again: the stream has changed, or the time is over.
+/// </summary>
+/// <param name="stream">The id of the queue.</param>
+/// <param name="nextOffset">
+/// The end of the stream at the reader's last read. If it has moved since, the request ends at once, so no wake-up is lost.
+/// </param>
+public sealed class PendingAppend(uint stream, long nextOffset, int waitMs) : PendingRequest<RequestOutcome>
+{
+    private RequestOutcome? _outcome;
+
+    /// <inheritdoc/>
+    public override RequestOutcome Result => _outcome!.Value;
+
+    /// <inheritdoc/>
+    public override bool HasEnded => _outcome is not null;
+
+    internal uint Stream => stream;
+
+    internal long NextOffset => nextOffset;
+
+    internal int WaitMs => waitMs;
+
+    internal LinkedListNode<PendingAppend>? Place { get; set; }
+
+    /// <inheritdoc/>
+    public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default)
+    {
+        Invariant.Require(_outcome is null, "a request ends once");
+        _outcome = outcome;
+    }
+}
