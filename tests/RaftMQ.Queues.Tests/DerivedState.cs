@@ -14,6 +14,11 @@ internal static class DerivedState
             yield return new { messages.Ready, messages.Held, messages.Delayed, messages.Isolated, messages.Parked };
             yield return new
             {
+                messages.Blocked,
+                Blocking = string.Join(',', messages.In(MessageState.Blocking).Select(stored => stored.Position)),
+            };
+            yield return new
+            {
                 Consumers = string.Join(',', consumers.All()),
                 Next = consumers.Next(queue, idle: false),
                 Idle = consumers.Next(queue, idle: true),

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.State;
+using RaftMQ.Simulation.Invariants;
 
 namespace RaftMQ.Queues.Tests;
 
@@ -10,6 +11,7 @@ internal sealed class RequestInvariants
 {
     /// <summary>Queues whose consumers got messages while several could be active.</summary>
     private readonly HashSet<uint> _severalActive = [];
+    private readonly OrderRules _order = new();
     private Dictionary<(uint Queue, ulong Position), int> _failures = [];
 
     public void AfterRequest(EngineState state)
@@ -27,6 +29,7 @@ internal sealed class RequestInvariants
         }
 
         _failures = failures;
+        _order.Check(state, mayHideChange: false).ShouldBeNull();
     }
 
     private void CheckActive(Queue queue, EngineState state)

@@ -202,8 +202,14 @@ public sealed class TenantTests
     private RequestResult Grow(uint host, Resource resource, int number)
     {
         string name = $"n{host}-{number}";
+        if (resource == Resource.Offsets)
+        {
+            _engine.Do(new DeclareQueue(Name(host, "s"), EffectiveSettings.DefaultsOf(QueueType.Stream)));
+        }
+
         return resource switch
         {
+            Resource.Offsets => _engine.Do(new StoreOffset(Name(host, "s"), Utf8Text.Of(name), 0)),
             Resource.Queues => _engine.Do(new DeclareQueue(Name(host, name), QueueSettings.Default)),
             Resource.Exchanges => _engine.Do(new DeclareExchange(host, Utf8Text.Of(name), new(ExchangeType.Direct))),
             Resource.Bindings => _engine.Do(new Bind(host, Fanout, Utf8Text.Of("q"), Utf8Text.Of(name))),

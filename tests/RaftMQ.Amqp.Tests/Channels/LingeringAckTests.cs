@@ -61,6 +61,17 @@ public sealed class LingeringAckTests : IAsyncLifetime
         await TestCluster.EventuallyAsync(() => _acknowledged == 50);
     }
 
+    [Fact]
+    public async Task The_next_message_of_a_group_does_not_wait_for_a_lingering_acknowledgement()
+    {
+        await _channel.QueueDeleteAsync("a");
+        await _channel.QueueDeclareAsync(
+            "a", durable: true, exclusive: false, autoDelete: false,
+            new Dictionary<string, object?> { ["x-max-per-group"] = 1, ["x-group-by-routing-key"] = true });
+
+        await A_consumer_gets_a_whole_backlog_without_any_other_request(prefetch: 100);
+    }
+
     private async Task ConsumeAsync(ushort prefetch)
     {
         var consumer = new AsyncEventingBasicConsumer(_channel);

@@ -84,6 +84,8 @@ internal static class ExpectedAccess
             GET /v1/queues/{queue}
             GET /v1/queues/{queue}/bindings
             GET /v1/queues/{queue}/consumers
+            GET /v1/queues/{queue}/offsets
+            GET /v1/queues/{queue}/offsets/{reader}
             GET /v1/exchanges
             GET /v1/exchanges/{exchange}
             GET /v1/exchanges/{exchange}/bindings
@@ -138,6 +140,9 @@ internal static class ExpectedAccess
             GET /message/{topic}
             GET /v1/queues/{queue}/messages
             POST /v1/queues/{queue}/receive
+            POST /v1/queues/{queue}/read
+            PUT /v1/queues/{queue}/offsets/{reader} | {"offset": 0}
+            DELETE /v1/queues/{queue}/offsets/{reader}
             POST /v1/queues/{queue}/settle | {"outcome": "accept", "receipts": ["{receipt}"]}
             POST /v1/queues/{queue}/purge
             POST /v1/queues/{queue}/redrive

@@ -20,10 +20,14 @@ public sealed class ReadOnlyRequestTests
         await service.Put("/v1/exchanges/news", """{"type":"fanout"}""");
         await service.Put("/v1/policies/limits", """{"pattern":"*","settings":{"maxMessages":9}}""");
         await service.Put("/v1/users/shop");
+        await service.Put("/v1/queues/events", """{"stream":true}""");
+        await service.Put("/v1/queues/events/offsets/audit", """{"offset":0}""");
         (ulong Hash, ulong Index) before = service.Node.State;
 
         Reply reply = await service.Get(
-            path.Replace("{queue}", "jobs", StringComparison.Ordinal)
+            path.Replace("{queue}/offsets", "events/offsets", StringComparison.Ordinal)
+                .Replace("{reader}", "audit", StringComparison.Ordinal)
+                .Replace("{queue}", "jobs", StringComparison.Ordinal)
                 .Replace("{exchange}", "news", StringComparison.Ordinal)
                 .Replace("{user}", "shop", StringComparison.Ordinal)
                 .Replace("{vhost}", "%2F", StringComparison.Ordinal)

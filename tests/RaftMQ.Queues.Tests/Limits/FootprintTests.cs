@@ -42,6 +42,25 @@ public sealed class FootprintTests
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    [InlineData(20_000)]
+    [InlineData(200_000)]
+    public void A_message_of_a_group_needs_at_most_140_bytes(int groups)
+    {
+        const int Messages = 200_000;
+        Send(1, _ => Request.Encode(new DeclareQueue(QueueName.Of("q"), new QueueSettings { MaxPerGroup = 1 })));
+        long before = GC.GetTotalMemory(forceFullCollection: true);
+
+        Send(Messages, i => Request.Encode(Rules.GroupingTests.Grouped("m", $"{i % groups}")));
+
+        long taken = GC.GetTotalMemory(forceFullCollection: true) - before;
+        TestContext.Current.TestOutputHelper!.WriteLine($"{groups} groups: {taken / Messages} bytes for a message");
+        _engine.Totals().Blocked.ShouldBe(Messages - groups);
+        taken.ShouldBeLessThanOrEqualTo(Math.Min(140L * Messages, _engine.MemoryBytes));
+    }
+
+    [Theory]
     [InlineData("amq.topic", 2, 0)]
     [InlineData("amq.topic", 250, 0)]
     [InlineData("amq.headers", 0, 300)]

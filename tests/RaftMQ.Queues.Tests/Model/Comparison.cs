@@ -149,8 +149,11 @@ internal sealed class Comparison
         {
             SameItems($"messages of {queue.Name}",
                 engine.Messages(queue.Name)
-                    .Select(message => view(ModelMessage.Of(message, engine.OriginOf(queue.Name, message)))),
+                    .Select(message => view(ModelMessage.Of(message, engine, queue.Name))),
                 queue.Messages.Select(view));
+            SameItems(
+                $"offsets of {queue.Name}", engine.FindStream(queue.Name)?.StoredOffsets.AsEnumerable() ?? [],
+                queue.Offsets.OrderBy(each => $"{each.Key}", StringComparer.Ordinal));
         }
 
         CompareTopology(engine);
@@ -255,6 +258,7 @@ internal sealed class Comparison
             Held = queue.Messages.Count(message => !Holder.IsQueue(message.Holder)),
             Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter or Holder.Retried),
             Isolated = queue.HeldBy(Holder.Isolated).Count(),
+            Blocked = queue.HeldBy(Holder.Blocked).Count(),
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),
             Counters = queue.Counters,

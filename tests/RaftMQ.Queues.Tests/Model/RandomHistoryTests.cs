@@ -8,7 +8,7 @@ public sealed class RandomHistoryTests
     private const int MaxFailures = 20;
 
     [Fact]
-    public void The_engine_does_what_the_model_does() => Compare(800);
+    public void The_engine_does_what_the_model_does() => Compare(1_000);
 
     [Fact(Explicit = true)]
     public void The_engine_does_what_the_model_does_in_a_hundred_thousand_histories() => Compare(100_000);

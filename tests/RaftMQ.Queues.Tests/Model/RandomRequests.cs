@@ -63,6 +63,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MaxBytes = random.OneIn(3) ? random.Next(10, 100) : 1_000_000,
         MaxExchanges = random.Next(1, 4),
         MaxBindings = random.Next(2, 9),
+        MaxOffsets = 1,
         MaxPolicies = random.Next(1, 4),
         MaxMemoryBytes = random.OneIn(3) ? random.Next(14_000, 26_000) : EngineLimits.Highest,
         MaxWorkPerRequest = random.OneIn(6) ? random.Next(50, 150) : 1_000_000,
@@ -95,6 +96,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         if (model.Exchanges.VirtualHosts.Find(host => host.IsDeleted) is { IsDeleted: true } deleted && random.OneIn(2))
         {
             return new CreateVirtualHost(deleted.Name);
+        }
+
+        if (topology.HasStream && random.OneIn(6))
+        {
+            return NextStreamOperation(random.OneIn(5) ? queue : QueueName.Of("b", queue.VirtualHost));
         }
 
         if (topology.HasCircle && random.OneIn(3))
@@ -133,6 +139,16 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         };
     }
 
+    private IOperation NextStreamOperation(QueueName queue) => random.Next(12) switch
+    {
+        < 6 when model.Find(queue) is null => new DeclareQueue(queue, topology.NextSettings(queue)),
+        6 => new ChangeVirtualHostLimits(queue.VirtualHost, ResourceLimits.None.With(Resource.Offsets, random.Next(5))),
+        _ => new StoreOffset(queue, Utf8Text.Of(random.Pick("r", "s", "t")), random.OneIn(5) ? null : random.Next(4))
+        {
+            QueueId = IdOf(queue),
+        },
+    };
+
     private Publish NextPublish(QueueName queue)
     {
         bool isForQueue = !topology.HasExchanges || random.OneIn(3);
@@ -144,6 +160,13 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
                 Properties = random.OneIn(50) ? new byte[] { 0x20, 0, 0, 0, 0, 9, 1 }
                     : new MessageProperties { Headers = headers.IsEmpty ? null : headers }.Encode(),
             };
+        if (topology.HasGroups && !random.OneIn(5))
+        {
+            object group = random.OneIn(30) ? random.Pick<object>(7L, "") : random.Pick("g", "g", "a");
+            headers = FieldTable.Join([.. headers, .. FieldTable.Of([new(MessageGroup.Header, group)])]);
+            content = content with { Properties = new MessageProperties { ContentType = "t", Headers = headers }.Encode() };
+        }
+
         bool hasMoreKeys = random.OneIn(6);
         return new Publish(hasMoreKeys ? content with { Properties = topology.NextProperties() } : content)
         {
@@ -161,6 +184,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
 
     private Receive NextReceive(QueueName queue, uint session)
     {
+        if (topology.HasGroups && random.OneIn(8))
+        {
+            return new Receive(queue, random.Next(1, 5), 0) { RemoveAtDeadline = true };
+        }
+
         uint consumer = random.OneIn(3) ? NewConsumer() : 0;
         bool hasDeadline = consumer == 0 || random.OneIn(2);
         return new Receive(queue, random.Next(1, 5), hasDeadline ? random.Next(1, 40) : 0)

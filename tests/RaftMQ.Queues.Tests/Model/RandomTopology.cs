@@ -45,6 +45,12 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     /// <summary>Whether queues have the types of RabbitMQ, and the settings in which these types differ.</summary>
     public bool HasTypes { get; } = seed % 7 < 4;
 
+    /// <summary>Whether most queues have small groups, and most messages a group.</summary>
+    public bool HasGroups { get; } = seed % 11 < 4;
+
+    /// <summary>Whether the queue b is mostly a stream.</summary>
+    public bool HasStream { get; } = seed % 13 < 3;
+
     /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
     private bool HasBroadcast => seed % 7 == 0;
 
@@ -93,7 +99,11 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     public QueueSettings NextSettings(QueueName queue)
     {
         int name = queue.Utf8.IsEmpty ? 0 : queue.Utf8.Span[0];
-        return NextSettings(name, random.OneIn(4) ? random.Next(int.MaxValue) : (seed * 7) + name);
+        QueueSettings settings = NextSettings(name, random.OneIn(4) ? random.Next(int.MaxValue) : (seed * 7) + name);
+        return !HasStream || name != 'b' ? settings
+            : random.OneIn(10) ? settings with { Type = QueueType.Stream }
+            : SettingTable.Rows.Where(row => row.IsOfStreams).Aggregate(
+                EffectiveSettings.DefaultsOf(QueueType.Stream), (stream, row) => row.With(stream, row.Get(settings)));
     }
 
     /// <summary>In a fifth of the histories, most queues are declared by their arguments.</summary>
@@ -115,7 +125,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         QueueSettings settings = NextSettings(random.Next('a', 'd'), random.Next(int.MaxValue));
         var changes = new SettingChanges();
         foreach (QueueSetting setting in Enum.GetValues<QueueSetting>().Skip(1)
-            .Where(setting => setting <= QueueSetting.DeadLetters && random.OneIn(oneIn)))
+            .Where(setting => setting is <= QueueSetting.DeadLetters or QueueSetting.MaxPerGroup && random.OneIn(oneIn)))
         {
             _ = setting == QueueSetting.DeadLetters
                 ? changes.SetDeadLetters(settings.DeadLetters)
@@ -159,12 +169,13 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         };
 
         // The later rows of the table sometimes get a small value, so a new setting is compared with the model at once.
-        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Setting > QueueSetting.MaxParked && own.Next(4) == 0))
+        foreach (SettingRow row in SettingTable.Rows
+            .Where(row => row.Setting is > QueueSetting.MaxParked and not QueueSetting.Stream && own.Next(4) == 0))
         {
             settings = row.With(settings, Math.Clamp(own.Next(40), row.Range.Min, row.Range.Max));
         }
 
-        return settings;
+        return HasGroups ? settings with { MaxPerGroup = own.Next(2) == 0 ? 1 : own.Next(5) } : settings;
     }
 
     private DeadLetterTarget NextDeadLetters(Random own, int name) =>

@@ -60,6 +60,8 @@ internal sealed class Reached
         "queues a dead letter", "retries a dead letter", "is followed by a cut",
         "several deaths", "died twice for the same reason", "to several queues", "knows the id in some queues",
         "uses an alternate exchange", "deletes an exchange with its last binding",
+        "Settle activates", "AdvanceTime activates", "PurgeQueue activates", "Receive activates", "evicts a blocked message",
+        "RedriveQueue joins a free group", "Publish appends to a stream", "Settle appends to a stream",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

@@ -13,7 +13,7 @@ public sealed class QueueChangesTests
     private readonly TestEngine _engine = new();
 
     private static readonly QueueSetting[] _numbers =
-        [.. Enum.GetValues<QueueSetting>().Where(setting => setting is not (QueueSetting.None or QueueSetting.DeadLetters))];
+        [.. Enum.GetValues<QueueSetting>().Except([QueueSetting.None, QueueSetting.DeadLetters, QueueSetting.Stream])];
 
     public static TheoryData<QueueSetting> Settings => [.. _numbers];
 

@@ -121,7 +121,7 @@ public sealed partial class ReferencePageTests
             .ShouldAllBe(key => page.Any(line => line.Contains($"`{key.Name}`", StringComparison.Ordinal)));
 
         static string NotesOf(RabbitKey key) => key.Use.HasFlag(KeyUse.Extension) ? " (RaftMQ)"
-            : key.Types == Targets.Queues ? "" : $" ({$"{key.Types}".ToLowerInvariant()})";
+            : key.Types.HasFlag(Targets.Queues) ? "" : $" ({$"{key.Types}".ToLowerInvariant()})";
     }
 
     [Fact]

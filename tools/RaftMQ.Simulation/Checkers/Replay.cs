@@ -129,7 +129,7 @@ internal sealed class Replay
         foreach (ModelQueue queue in Model.Queues)
         {
             IEnumerable<ModelMessage> messages = _engine.Messages(queue.Name)
-                .Select(message => ModelMessage.Of(message, _engine.OriginOf(queue.Name, message)));
+                .Select(message => ModelMessage.Of(message, _engine, queue.Name));
             if (!messages.SequenceEqual(queue.Messages))
             {
                 return new Finding("I14", $"at the end, the messages of {queue.Name} are not those of the model");

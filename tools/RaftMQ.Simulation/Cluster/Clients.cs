@@ -12,6 +12,7 @@ internal sealed partial class Clients
     private readonly SimulatedCluster _cluster;
     private readonly SimulatedClient[] _clients;
     private readonly List<Operation> _operations = [];
+    private readonly StreamReaders? _readers;
     private int _lastNumber;
     private long _moment;
 
@@ -19,6 +20,9 @@ internal sealed partial class Clients
     {
         _cluster = cluster;
         Requests = new RequestMix(cluster, plan);
+        _readers = Requests.Topology.Stream is { } stream
+            ? new StreamReaders(cluster, stream, plan.Random.Fork(Purpose.Clients).Fork(5))
+            : null;
         _clients = [.. Enumerable.Range(0, plan.Clients).Select(id => new SimulatedClient(cluster, plan, id))];
     }
 
@@ -111,6 +115,7 @@ internal sealed partial class Clients
             InvokedAt = ++_moment,
         };
         _operations.Add(operation);
+        _readers?.MayRead(node);
         _cluster.Trace.Record(
             _cluster.Now, node.Id, TraceKind.Ask, operation.Number, (long)(request.Request?.Kind ?? default), client.Number);
         _cluster.Trace.Add(request.Request?.Encoded ?? default);

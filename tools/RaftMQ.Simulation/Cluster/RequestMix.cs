@@ -39,7 +39,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     public TopologyMix Topology { get; } = new(
         _allQueues[1..plan.Queues],
         hasCircle: plan.Random.Fork(Purpose.Clients).Percent(25),
-        hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40));
+        hasTypes: plan.Random.Fork(Purpose.Clients).Fork(2).Percent(40))
+    {
+        HasGroups = plan.Random.Fork(Purpose.Clients).Fork(3).Percent(25),
+        Stream = plan.Random.Fork(Purpose.Clients).Fork(4).Percent(15) ? QueueName.Of(_allQueues[1]) : null,
+    };
 
     /// <summary>Factories for requests of all kinds that a working cluster can execute.</summary>
     public IReadOnlyList<Func<ClientRequest>> Probes =>
@@ -72,7 +76,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         if ((nothingIsThere && random.Percent(50)) || kind >= 90)
         {
             return kind < 94 ? Create(DrawName(random, queue), random)
-                : queue == _topic ? ClientRequest.Names : TopologyMix.DrawChange(random, queue, key);
+                : queue == _topic ? ClientRequest.Names : Topology.DrawChange(random, queue, key);
         }
 
         if (kind < 10 && queue != _topic)
@@ -81,6 +85,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         }
 
         ClientRequest request = kind < 45 ? ClientRequest.Of(DrawPublish(random, DrawName(random, queue), DrawBody(random)), key)
+            : kind < 70 && queue == Topology.Stream ? ClientRequest.Of(
+                new StoreOffset(queue, Utf8Text.Of($"r{random.Below(3)}"), random.Percent(10) ? null : random.Below(20)), key)
             : kind < 82 ? new ClientRequest(DrawReceive(random, DrawName(random, queue), key))
             : ClientRequest.Names;
         if (request.HasKey)
@@ -149,7 +155,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Settings.Type != QueueType.Native && (HasDeadLetters(queue) || queue.Parked > 0)
                 ? ClientRequest.Of(new DeleteQueue(queue.Name))
-            : HasDeadLetters(queue) ? ClientRequest.Of(new PurgeQueue(queue.Name))
+            : HasDeadLetters(queue) || queue.Settings.IsStream ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
             : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
             : queue is { Parked: > 0, Settings.MaxMessages: 0 } ? ClientRequest.Of(
@@ -233,9 +239,15 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     private ClientRequest Create(QueueName name, RandomSource random) => ClientRequest.Of(
         name == _topic ? new DeclareQueue(name, QueueSettings.Default) { MustBeNew = true } : Topology.DrawQueue(random, name));
 
-    private static Publish DrawPublish(RandomSource random, QueueName queue, string body)
+    private Publish DrawPublish(RandomSource random, QueueName queue, string body)
     {
         Publish publish = PublishTo(queue, body);
+        if (Topology.HasGroups && queue != _topic && random.Percent(80))
+        {
+            var properties = new MessageProperties { Headers = FieldTable.Of([new(MessageGroup.Header, $"{random.Below(3)}")]) };
+            publish = publish with { Content = publish.Content with { Properties = properties.Encode() } };
+        }
+
         bool isForExchange = queue != _topic && random.Percent(30);
         return queue == _topic ? publish : publish with
         {

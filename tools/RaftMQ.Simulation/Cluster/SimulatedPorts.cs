@@ -117,6 +117,9 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
                 process.OnEnded(attempt);
                 cluster.Clients.OnEnded(read, attempt, _node);
                 break;
+            case { Owner: StreamReaders readers }:
+                readers.OnEnded(request, _node);
+                break;
             case PendingMessages { Owner: SimulatedOutbox outbox } load:
                 outbox.OnLoaded(load.Result);
                 break;

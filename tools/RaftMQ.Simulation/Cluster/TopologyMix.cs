@@ -21,8 +21,14 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     public bool HasTypes => hasTypes;
 
+    /// <summary>Whether most queues have groups.</summary>
+    public bool HasGroups { get; init; }
+
+    /// <summary>The work queue that is declared as a stream, if any.</summary>
+    public QueueName? Stream { get; init; }
+
     /// <summary>Returns a rare request that concerns a queue or its virtual host.</summary>
-    public static ClientRequest DrawChange(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) =>
+    public ClientRequest DrawChange(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key) =>
         random.Below(14) switch
         {
             0 => ClientRequest.Of(new PurgeQueue(queue), key),
@@ -42,7 +48,16 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     public DeclareQueue DrawQueue(RandomSource random, QueueName queue)
     {
         QueueSettings settings = DrawSettings(random);
-        if (hasCircle && Array.IndexOf(queues, queue.ToString()) is >= 0 and var place)
+        if (queue == Stream)
+        {
+            settings = EffectiveSettings.DefaultsOf(QueueType.Stream) with
+            {
+                TimeToLiveMs = settings.TimeToLiveMs,
+                MaxMessages = settings.MaxMessages,
+                MaxBytes = settings.MaxBytes,
+            };
+        }
+        else if (hasCircle && Array.IndexOf(queues, queue.ToString()) is >= 0 and var place)
         {
             settings = settings with
             {
@@ -69,7 +84,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
     /// <summary>
     /// Returns a random policy, in the format of either <c>/v1</c> or the management API. Both formats match the same queues.
     /// </summary>
-    private static Policy DrawPolicy(RandomSource random, uint host)
+    private Policy DrawPolicy(RandomSource random, uint host)
     {
         int pattern = random.Below(_patterns.Length);
         var policy =
@@ -88,10 +103,11 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
             definition, out _)!;
     }
 
-    private static SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch
+    private SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch
     {
         0 => new SettingChanges().Set(QueueSetting.MaxMessages, random.Between(1, 20)),
         1 => new SettingChanges().Set(QueueSetting.TimeToLiveMs, random.Between(100, 5_000)),
+        2 when HasGroups => new SettingChanges().Set(QueueSetting.MaxPerGroup, random.Below(4)),
         _ => new SettingChanges().Set(QueueSetting.MaxFailures, random.Below(5)),
     };
 
@@ -126,6 +142,8 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         SingleActiveConsumer = random.Percent(10),
         AutoDelete = random.Percent(10),
         ExpiresUnusedMs = random.Percent(10) ? random.Between(100, 5_000) : 0,
+        MaxPerGroup = HasGroups ? random.OneOf<int>([0, 1, 1, 1, 3]) : 0,
+        GroupByRoutingKey = HasGroups && random.Percent(50),
     };
 
     private DeadLetterTarget DrawDeadLetters(RandomSource random) => random.Percent(70)

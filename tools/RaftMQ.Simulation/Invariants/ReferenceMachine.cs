@@ -15,6 +15,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
 {
     private const ulong FullHashEvery = 64;
 
+    private readonly OrderRules _order = new();
     private readonly EngineResults _results = new();
     private readonly List<ulong> _hashes = [];
     private readonly List<CommittedEntry> _entries = [];
@@ -147,5 +148,17 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
 
         Situations.AfterEntry(_operations, _results);
         Leases.OnApplied(_operations, _results);
+        findings.Checks++;
+        bool mayHideChange = _operations.Count > 1
+            && _operations.Exists(operation => operation is ChangeQueue or SetPolicy or DeletePolicy or RedriveQueue);
+        if (_order.Check(Machine.State, mayHideChange) is { } violation)
+        {
+            findings.Report("I26", $"after entry {entry.Index}: {violation}");
+        }
+
+        situations.CountIf(
+            _results.Deliveries.Any(delivery => delivery.Message.IsRedelivered
+                && Machine.State.Queues.Find(delivery.Queue) is { Messages.Blocked: > 0 }),
+            Situation.RedeliveredBeforeBlocked);
     }
 }

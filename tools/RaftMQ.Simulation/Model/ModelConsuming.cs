@@ -15,7 +15,8 @@ internal sealed class ModelConsuming(ModelEngine engine)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(receive.Queue, receive.Session);
         refusal = refusal != Refusal.None ? refusal
-            : queue!.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
+            : queue!.Settings.IsStream ? Refusal.IsStream
+            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
             : receive.Consumer != 0 && FindConsumer(receive.Consumer).Consumer is not null ? Refusal.ConsumerExists
             : Refusal.None;
         RequestResult refused = refusal != Refusal.None || receive.Consumer == 0 ? new RequestResult { Refusal = refusal }
@@ -41,7 +42,12 @@ internal sealed class ModelConsuming(ModelEngine engine)
             });
         }
 
-        uint left = receive.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder == 0);
+        if (receive is { RemoveAtDeadline: true, LeaseMs: 0 })
+        {
+            engine.Results.Deliveries[first..].ForEach(delivery => queue.LeaveGroup(queue.Find(delivery.Message.Position)!));
+        }
+
+        uint left = receive.Consumer == 0 ? 0 : (uint)queue.Messages.Count(message => message.Holder is 0 or Holder.Blocked);
         return new RequestResult { Received = new(queue.Id, first, count, left) };
     }
 
@@ -89,23 +95,23 @@ internal sealed class ModelConsuming(ModelEngine engine)
             Priority = subscribe.Priority,
             IsExclusive = subscribe.Exclusive && !isQuorum,
             User = subscribe.User,
-            Prefetch = subscribe.Prefetch,
+            Prefetch = queue.Settings.IsStream ? 0 : subscribe.Prefetch,
             FirstPrefetch = isQuorum ? subscribe.Prefetch : 0,
             IsMetered = subscribe.Mode == PrefetchMode.Metered && !isQuorum,
         });
         engine.MarkChanged(queue);
-        return new RequestResult { Subscribed = new(queue.Id) };
+        return new RequestResult { Subscribed = new(queue.Id, queue.Settings.IsStream ? (long)queue.NextSequence - 1 : null) };
     }
 
     public RequestResult Do(SetPrefetch prefetch)
     {
         (ModelQueue? queue, ModelConsumer? consumer) = FindConsumer(prefetch.Consumer);
-        if (consumer is null)
+        if (consumer is null || queue!.Settings.IsStream)
         {
-            return new RequestResult { Refusal = Refusal.NoSuchConsumer };
+            return new RequestResult { Refusal = consumer is null ? Refusal.NoSuchConsumer : Refusal.IsStream };
         }
 
-        bool hadSpace = queue!.HasSpace(consumer);
+        bool hadSpace = queue.HasSpace(consumer);
         if (prefetch.Mode != PrefetchMode.More)
         {
             consumer.Prefetch = prefetch.Messages;

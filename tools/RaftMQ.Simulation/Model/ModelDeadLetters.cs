@@ -52,6 +52,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };
         }
+
+        // A dead letter that waits keeps the place in its group.
+        if (message.Holder == Holder.Parked)
+        {
+            queue.LeaveGroup(message);
+        }
     }
 
     public RequestResult Do(RouteDeadLetters route)
@@ -83,7 +89,10 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             return false;
         }
 
-        source.Add(Leave(queue, message, copies: 1) with { Origin = origin });
+        queue.Park(message);
+        source.Add(CopyOf(message, copies: 1) with { Origin = origin });
+        RemoveMoved(queue, message);
+        queue.LeaveGroup(message);
         return true;
     }
 
@@ -212,7 +221,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             return obstacle;
         }
 
-        ModelMessage letter = Leave(from, message, targets.Length + owed.Length) with { Origin = origin };
+        ModelMessage letter = CopyOf(message, targets.Length + owed.Length) with { Origin = origin };
         foreach (ModelQueue to in targets)
         {
             int earlier = to.Settings.Type == QueueType.Quorum ? origin.Rejections : 0;
@@ -231,6 +240,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             from.Add(letter with { Origin = owing, Holder = Holder.Retried, UntilMs = NextSecondMs }, reason);
         }
 
+        RemoveMoved(from, message);
         return null;
     }
 
@@ -243,19 +253,21 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 
-    /// <summary>Removes a message from its queue, and returns a new message with the same content.</summary>
-    private ModelMessage Leave(ModelQueue from, ModelMessage message, int copies)
+    private static void RemoveMoved(ModelQueue from, ModelMessage message)
     {
         from.Messages.Remove(message);
         from.Counters = from.Counters with { Moved = from.Counters.Moved + 1 };
-        return new ModelMessage
-        {
-            Id = message.Id,
-            Length = message.Length,
-            BodyLength = message.BodyLength,
-            Priority = message.Priority,
-            PublishedMs = engine.NowMs,
-            IsShared = message.IsShared || copies > 1,
-        };
     }
+
+    /// <summary>Returns a new message with the same content and group.</summary>
+    private ModelMessage CopyOf(ModelMessage message, int copies) => new()
+    {
+        Id = message.Id,
+        Length = message.Length,
+        BodyLength = message.BodyLength,
+        Priority = message.Priority,
+        PublishedMs = engine.NowMs,
+        IsShared = message.IsShared || copies > 1,
+        Group = message.Group,
+    };
 }

@@ -147,6 +147,7 @@ internal sealed class ModelEngine
         DeclareQueue declare => QueueChanges.Do(declare),
         ChangeQueue change => QueueChanges.Do(change),
         DeleteQueue delete => QueueChanges.Do(delete),
+        StoreOffset store => QueueChanges.Do(store),
         PurgeQueue purge => QueueChanges.Do(purge),
         RedriveQueue redrive => QueueChanges.Do(redrive),
         CreateVirtualHost create => Exchanges.Do(create),

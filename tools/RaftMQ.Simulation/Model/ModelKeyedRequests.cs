@@ -74,7 +74,7 @@ internal sealed class ModelKeyedRequests(ModelEngine engine, ModelConsuming cons
                 ModelMessage[] held = [.. engine.Queues.Where(queue => queue.Id == queueId)
                     .SelectMany(queue => queue.HeldBy(known.Holder))];
                 results.Deliveries.AddRange(
-                    held.Select(message => new ModelDelivery(queueId, message with { UntilMs = 0 })));
+                    held.Select(message => new ModelDelivery(queueId, message.AsDelivered())));
                 return held.Length == 0 ? null
                     : new RequestResult { Received = new(queueId, results.Deliveries.Count - held.Length, held.Length) };
             case not null when known.Result is { Kind: ResultKind.Purged, Purged: { IsComplete: false } purged }:

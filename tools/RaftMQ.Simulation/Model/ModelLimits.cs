@@ -18,6 +18,7 @@ internal sealed class ModelLimits(ModelEngine engine)
         Resource.Messages => Messages.Select(each => (each.VirtualHost, 1L)),
         Resource.Bytes => Messages.DistinctBy(each => each.Message.Id)
             .Select(each => (each.VirtualHost, (long)each.Message.Length)),
+        Resource.Offsets => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Offsets.Count)),
         Resource.Policies => engine.Policies.All.Select(policy => (policy.VirtualHost, 1L)),
         _ => throw new ArgumentOutOfRangeException(nameof(resource), resource, "the model does not count it here"),
     };

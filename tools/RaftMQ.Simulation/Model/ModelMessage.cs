@@ -49,14 +49,27 @@ internal sealed record ModelMessage
     /// </summary>
     public ModelOrigin? Origin { get; init; }
 
-    public static ModelMessage Of(in StoredMessage stored, Origin? origin) =>
-        Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, origin);
+    /// <summary>The id of the message's group; null for none.</summary>
+    public ulong? Group { get; init; }
+
+    /// <summary>Whether the message occupies a place of its group.</summary>
+    public bool IsActive { get; set; }
+
+    public static ModelMessage Of(in StoredMessage stored, QueueEngine engine, QueueName queue) =>
+        Of(stored.Position, stored.Message, stored.Holder, stored.UntilMs, engine.OriginOf(queue, stored)) with
+        {
+            Group = engine.GroupOf(queue, stored.Position)?.Group,
+            IsActive = engine.GroupOf(queue, stored.Position) is { IsActive: true },
+        };
 
     /// <summary>
-    /// Creates a model message from a delivery. The end time of the hold is not set, because a delivery does not include it.
+    /// Creates a model message from a delivery. A delivery includes neither the end of the hold nor the group.
     /// </summary>
     public static ModelMessage Of(in Delivery delivery) =>
         Of(delivery.Position, delivery.Message, delivery.Holder, 0, delivery.Origin);
+
+    /// <summary>A copy with only the fields that a delivery has.</summary>
+    public ModelMessage AsDelivered() => this with { UntilMs = 0, Group = null, IsActive = false };
 
     /// <summary>A copy without the fields that depend on how requests were packed into entries.</summary>
     public ModelMessage WithoutEntry() =>

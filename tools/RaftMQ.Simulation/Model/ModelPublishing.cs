@@ -43,6 +43,9 @@ internal sealed class ModelPublishing(ModelEngine engine)
             : exchange is null && !exchangeName.IsEmpty ? (Refusal.NoSuchExchange, 0)
             : exchange?.Settings.IsInternal == true ? (Refusal.InternalExchange, 0)
             : all.Length == 0 && publish.MustRoute ? (Refusal.NoRoute, 0)
+            : all.Any(queue => queue.Settings.MaxPerGroup > 0)
+                && GroupHeaderOf(publish) is not (null or { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 })
+                ? (Refusal.InvalidGroup, 0)
             : (Refusal.None, 0L);
         if (refusal != Refusal.None)
         {
@@ -101,6 +104,9 @@ internal sealed class ModelPublishing(ModelEngine engine)
 
             queue.Add(message with
             {
+                Group = GroupHeaderOf(publish) is { } header ? MessageGroup.IdOf(header.Value)
+                    : queue.Settings.GroupByRoutingKey ? MessageGroup.IdOf(publish.Content.RoutingKey)
+                    : null,
                 IsShared = queues.Length > 1,
                 Holder = full.Contains(queue) ? Holder.DeadLetter : message.Holder,
             });
@@ -122,7 +128,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
         long messages = counted.Length + own.Sum(change => change.Messages);
         long bytes = counted.Sum(queue.SizeOf) + own.Sum(change => change.Bytes);
         (Refusal refusal, QueueSetting setting, long? limit) =
-            queue.IsNative && message.Length > settings.MaxBytes
+            (queue.IsNative || settings.IsStream) && queue.SizeOf(message) > settings.MaxBytes
                 ? (Refusal.MessageTooLarge, QueueSetting.MaxBytes, settings.MaxBytes)
             : queue.Rejects && messages > settings.MaxMessages
                 ? (Refusal.QueueFull, QueueSetting.MaxMessages, settings.MaxMessages)
@@ -131,6 +137,10 @@ internal sealed class ModelPublishing(ModelEngine engine)
         return refusal == Refusal.None ? default
             : new RequestResult { Refusal = refusal, Setting = setting, Limit = limit!.Value, FullQueue = queue.Name.ToString() };
     }
+
+    private static Field? GroupHeaderOf(Publish publish) =>
+        ((List<Field?>)[.. ModelPatterns.HeadersIn(publish.Content.Properties)])
+            .Find(header => header!.Value.Name.Span.SequenceEqual("x-group-id"u8));
 
     private ModelMessage MessageOf(Publish publish)
     {

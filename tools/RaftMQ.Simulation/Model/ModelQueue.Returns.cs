@@ -49,6 +49,7 @@ internal sealed partial class ModelQueue
         {
             case SettleOutcome.Accept:
                 Messages.Remove(message);
+                LeaveGroup(message);
                 Counters = Counters with { Accepted = Counters.Accepted + 1 };
                 break;
             case SettleOutcome.Discard:
@@ -106,7 +107,7 @@ internal sealed partial class ModelQueue
         }
         else
         {
-            ReadyOrIsolated(message);
+            Join(message);
         }
     }
 
@@ -200,7 +201,7 @@ internal sealed partial class ModelQueue
                 engine.DeadLetters.Die(this, message, _reasons[message.Position], isRetry: true);
                 break;
             case Holder.Delayed:
-                ReadyOrIsolated(message);
+                Join(message);
                 break;
             case Holder.Isolated when !Consumers.Exists(consumer => consumer.IsActive):
                 Hold(message, Holder.Isolated, engine.NowMs + EngineLimits.IsolationMs);
@@ -212,6 +213,7 @@ internal sealed partial class ModelQueue
                 if (message.IsRemovedAtDeadline)
                 {
                     Messages.Remove(message);
+                    LeaveGroup(message);
                     Counters = Counters with { Removed = Counters.Removed + 1 };
                 }
                 else
@@ -225,7 +227,7 @@ internal sealed partial class ModelQueue
 
     private long ExpiryMs(ModelMessage message) => Math.Min(
         message.ExpiresMs == 0 ? long.MaxValue : message.ExpiresMs,
-        IsNative && Settings.TimeToLiveMs is { } timeToLive ? message.PublishedMs + timeToLive : long.MaxValue);
+        (IsNative || Settings.IsStream) && Settings.TimeToLiveMs is { } ms ? message.PublishedMs + ms : long.MaxValue);
 
     private bool IsExpired(ModelMessage message) => engine.NowMs > ExpiryMs(message);
 
@@ -244,7 +246,12 @@ internal sealed partial class ModelQueue
             }),
             below);
         _newDepartures = 0;
-        Messages.RemoveAll(treated.Contains);
+        foreach (ModelMessage message in treated)
+        {
+            Messages.Remove(message);
+            LeaveGroup(message);
+        }
+
         Counters = Counters with { Purged = Counters.Purged + treated.Length };
         return (treated.Length, isMoreLeft);
     }
@@ -275,7 +282,7 @@ internal sealed partial class ModelQueue
             }
 
             message.Failures = 0;
-            Hold(message, 0, 0);
+            Join(message);
             count++;
         }
 

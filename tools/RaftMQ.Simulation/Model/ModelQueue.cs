@@ -31,6 +31,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public ulong NextSequence { get; set; } = 1;
 
+    /// <summary>The stored offsets of a stream, by the names of their readers.</summary>
+    public Dictionary<Utf8Text, long> Offsets { get; } = [];
+
     public long UsedMs { get; set; }
 
     /// <summary>Whether the queue has ever had a subscribed consumer.</summary>
@@ -45,11 +48,13 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     private IEnumerable<ModelMessage> Ready => Messages.Where(message => message.Holder == 0);
 
+    private IEnumerable<ModelMessage> Evictable => Messages.Where(message => message.Holder is 0 or Holder.Blocked);
+
     private IEnumerable<ModelMessage> Isolated => Messages.Where(message => message.Holder == Holder.Isolated);
 
-    /// <summary>The messages that wait for delivery: ready, delayed or isolated.</summary>
+    /// <summary>The messages that wait for delivery: ready, delayed, isolated or blocked.</summary>
     public IEnumerable<ModelMessage> Waiting =>
-        Messages.Where(message => message.Holder is 0 or Holder.Delayed or Holder.Isolated);
+        Messages.Where(message => message.Holder is 0 or Holder.Delayed or Holder.Isolated or Holder.Blocked);
 
     public bool IsNative => Settings.Type == QueueType.Native;
 
@@ -58,7 +63,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     /// <summary>The messages that count towards the limits of the queue.</summary>
     public IEnumerable<ModelMessage> Counted => IsNative ? Waiting : Messages.Where(message => message.Holder switch
     {
-        0 or Holder.Isolated => true,
+        0 or Holder.Isolated or Holder.Blocked => true,
         Holder.Delayed => Rejects,
         Holder.DeadLetter or Holder.Retried => Rejects && Settings.DeadLetterStrategy == DeadLetterStrategy.AtLeastOnce,
         _ => false,
@@ -82,7 +87,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     }
 
     /// <summary>Whether the queue is over its limits, and must drop or dead-letter ready messages.</summary>
-    private bool IsOverfull => !Rejects && Ready.Any() && !IsWithinLimits(Counted)
+    private bool IsOverfull => !Rejects && Evictable.Any() && !IsWithinLimits(Counted)
         && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Prefetch == 0);
 
     private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
@@ -130,7 +135,14 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         int priority = Settings.Type == QueueType.Quorum ? (message.Priority > 4 ? 1 : 0)
             : Math.Min(message.Priority, Settings.MaxPriority);
         message = message with { Position = Position.Of(priority, NextSequence++) };
-        if (!IsNative && message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
+        message = Settings.MaxPerGroup > 0 ? message : message with { Group = null };
+        if (Settings.IsStream)
+        {
+            engine.Record("appends to a stream");
+            ModelOrigin? origin = message.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? message.Origin : null;
+            message = message with { Origin = origin, PublishedMs = engine.NowMs, ExpiresMs = 0, Holder = 0, UntilMs = 0 };
+        }
+        else if (!IsNative && message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
         {
             message.ExpiresMs = message.ExpiresMs == 0 ? expiresMs : Math.Min(message.ExpiresMs, expiresMs);
         }
@@ -143,6 +155,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         }
 
         Messages.Insert(Messages.Count(other => other.Position < message.Position), message);
+        if (message.Holder == 0)
+        {
+            Join(message);
+        }
     }
 
     public bool IsAboutToDeliver => Ready.Any() && Next(idle: false) is not null;
@@ -190,7 +206,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         else
         {
             engine.Record("drops a parked message");
-            Drop(HeldBy(Holder.Parked).First());
+            ModelMessage parked = HeldBy(Holder.Parked).First();
+            Drop(parked);
+            LeaveGroup(parked);
         }
 
         RemoveConsumersWithoutMessages();
@@ -204,9 +222,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             : receive.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         var received = new List<ModelMessage>();
         int work = engine.Limits.WorkPerRequest + receive.MaxMessages;
-        for (; work > 0 && received.Count < receive.MaxMessages; work--)
+        for (bool isAlone = true; work > 0 && received.Count < receive.MaxMessages; work--)
         {
-            bool isAlone = received.Count == 0 && Isolated.Any();
+            isAlone &= Isolated.Any();
             ModelMessage? next = isAlone ? Isolated.First() : Head;
             long bytes = received.Sum(message => message.Length) + (next?.Length ?? 0);
             if (next is null || (received.Count > 0 && receive.MaxBytes > 0 && bytes > receive.MaxBytes))
@@ -237,12 +255,15 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         !(messages.Count() > Settings.MaxMessages || messages.Sum(SizeOf) > Settings.MaxBytes);
 
     /// <summary>
-    /// Drops or dead-letters one message of a queue that is over its limits. A native queue chooses the oldest ready message of
-    /// the lowest priority. A classic or quorum queue chooses the message at its head.
+    /// Drops or dead-letters one message of a queue that is over its limits. A native queue chooses the oldest ready or blocked
+    /// message of the lowest priority. Other queues choose their head, unless a blocked message is before all ready ones.
     /// </summary>
     private void GiveUpOldest()
     {
-        ModelMessage oldest = IsNative ? Ready.MinBy(message => Position.PriorityOf(message.Position))! : Head!;
+        ModelMessage oldest = IsNative ? Evictable.MinBy(message => Position.PriorityOf(message.Position))!
+            : Evictable.First() is { Holder: Holder.Blocked } blocked ? blocked
+            : Head!;
+        engine.Record(oldest.Holder == Holder.Blocked ? "evicts a blocked message" : "evicts a ready message");
         if (Settings.Overflow == QueueOverflow.DeadLetterOldest)
         {
             engine.DeadLetters.Die(this, oldest, DeathReason.QueueFull);
@@ -250,6 +271,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         }
 
         Drop(oldest);
+        LeaveGroup(oldest);
     }
 
     private void Deliver(ModelMessage message, ModelConsumer consumer, bool isAlone)
@@ -272,7 +294,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         message.DeliveryCount++;
         (message.Holder, message.UntilMs) = (holder, untilMs);
         (message.IsAlone, message.IsRemovedAtDeadline, message.IsReceiptClosed) = (isAlone, isRemovedAtDeadline, false);
-        engine.Results.Deliveries.Add(new ModelDelivery(Id, message with { UntilMs = 0 }));
+        engine.Results.Deliveries.Add(new ModelDelivery(Id, message.AsDelivered()));
         return true;
     }
 

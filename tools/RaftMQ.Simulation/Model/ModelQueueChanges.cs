@@ -30,9 +30,12 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         QueueSetting difference = queue is null || comparesArguments || FirstDifference(queue.Settings, received) == 0
             ? QueueSetting.None
             : FirstDifference(queue.Declaration.AsNative, received);
+        QueueSetting isFixed = declare.Declaration.Durable is not null ? QueueSetting.None
+            : EffectiveSettings.FirstFixed(declare.Declaration.Changes, declare.Declaration.Type);
         (Refusal refusal, long limit) =
             !declare.Queue.IsValid ? (Refusal.InvalidName, 0)
             : !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
+            : isFixed != QueueSetting.None ? (Refusal.FixedSetting, 0)
             : queue is not null && declare.MustBeNew ? (Refusal.QueueExists, 0)
             : queue is not null && queue.Owner != owner ? (Refusal.Locked, 0)
             : queue is null && declare.MustExist ? (Refusal.NoSuchQueue, 0)
@@ -41,7 +44,8 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             : (Refusal.None, 0);
         if (refusal != Refusal.None)
         {
-            QueueSetting setting = refusal == Refusal.SettingsDiffer ? difference : QueueSetting.None;
+            QueueSetting setting = refusal == Refusal.SettingsDiffer ? difference
+                : refusal == Refusal.FixedSetting ? isFixed : QueueSetting.None;
             return new RequestResult { Refusal = refusal, Setting = setting, Limit = limit };
         }
 
@@ -76,6 +80,11 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         QueueSettings before = queue!.Settings;
+        if (EffectiveSettings.FirstFixed(change.Changes, before.Type) is not QueueSetting.None and var isFixed)
+        {
+            return new RequestResult { Refusal = Refusal.FixedSetting, Setting = isFixed };
+        }
+
         queue.Declaration =
             queue.Declaration.With(change.Changes, engine.Policies.Of(queue), engine.Policies.Of(queue, isOperator: true));
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
@@ -119,6 +128,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     public RequestResult Do(RedriveQueue redrive)
     {
         (ModelQueue? queue, Refusal refusal) = engine.Find(redrive.Queue, redrive.Session);
+        refusal = refusal == Refusal.None && queue!.Settings.IsStream ? Refusal.IsStream : refusal;
         if (refusal != Refusal.None || (redrive.QueueId != 0 && redrive.QueueId != queue!.Id))
         {
             return refusal == Refusal.None ? new RequestResult { Purged = default } : new RequestResult { Refusal = refusal };
@@ -130,6 +140,32 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             ? queue!.RedriveToSource(redrive.From, below)
             : queue!.Redrive(redrive.From, below);
         return new RequestResult { Purged = new(queue.Id, count, next == 0 ? 0 : below, next) };
+    }
+
+    public RequestResult Do(StoreOffset store)
+    {
+        ModelQueue? queue = engine.Find(store.Queue);
+        RequestResult refused =
+            queue is null || (store.QueueId != 0 && store.QueueId != queue.Id) ? new() { Refusal = Refusal.NoSuchQueue }
+            : !queue.Settings.IsStream ? new() { Refusal = Refusal.NotStream }
+            : store.Offset > queue.Counters.Published
+                ? new() { Refusal = Refusal.OffsetAfterEnd, Limit = queue.Counters.Published }
+            : queue.Offsets.ContainsKey(store.Reader) ? default
+            : store.Offset is null ? new() { Refusal = Refusal.NoSuchOffset }
+            : engine.Shared.Check(store.Queue.VirtualHost, Resource.Offsets, 1);
+        if (refused.Refusal != Refusal.None)
+        {
+            return refused;
+        }
+
+        bool isNew = !queue!.Offsets.Remove(store.Reader);
+        if (store.Offset is { } offset)
+        {
+            queue.Offsets.Add(store.Reader, offset);
+        }
+
+        engine.MarkChanged(queue);
+        return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
     /// <summary>Deletes a queue with its messages, consumers and bindings.</summary>
@@ -165,7 +201,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     }
 
     private static QueueSetting FirstDifference(QueueSettings one, QueueSettings other) =>
-        Enum.GetValues<QueueSetting>().Skip(1)
+        Enum.GetValues<QueueSetting>().Skip(1).Prepend(QueueSetting.Stream)
             .FirstOrDefault(setting => setting == QueueSetting.DeadLetters
                 ? one.DeadLetters != other.DeadLetters : one[setting] != other[setting]);
 }

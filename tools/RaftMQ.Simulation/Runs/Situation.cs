@@ -288,4 +288,10 @@ public enum Situation
 
     /// <summary>All nodes were idle, and ticked slowly.</summary>
     IdleCluster,
+
+    /// <summary>A message was delivered again while messages of its queue were blocked.</summary>
+    RedeliveredBeforeBlocked,
+
+    /// <summary>A node read messages of a stream that were no longer in its memory.</summary>
+    StreamReadFromDisk,
 }

@@ -1,0 +1,88 @@
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
+
+namespace RaftMQ.Queues.Tests;
+
+/// <summary>Offsets, times and retention of a stream.</summary>
+public sealed class StreamViewTests
+{
+    private static readonly QueueName _name = QueueName.Of("s");
+    private static readonly QueueSettings _stream = EffectiveSettings.DefaultsOf(QueueType.Stream);
+    private readonly TestEngine _engine = new();
+
+    private StreamView Stream => _engine.Engine.FindStream(_name)!.Value;
+
+    [Fact]
+    public void A_time_finds_the_first_message_at_or_after_it()
+    {
+        _engine.Declare("s", _stream);
+        long start = _engine.Now;
+        long[] times = [0, 0, 1, 4, 4, 4, 5, 9];
+        foreach (long time in times)
+        {
+            _engine.Now = start + time;
+            _engine.Do(TestEngine.Message("s", "m") with { DelayMs = 100 - (10 * time), TimeToLiveMs = 1, Priority = 3 });
+        }
+
+        for (int time = -1; time <= 10; time++)
+        {
+            Stream.OffsetAt(start + time).ShouldBe(times.Count(each => each < time));
+        }
+    }
+
+    [Fact]
+    public void A_read_skips_expired_messages_before_they_are_removed_and_obeys_its_limits()
+    {
+        _engine.Declare("s", _stream with { TimeToLiveMs = 30 });
+        for (int i = 0; i < 6; i++, _engine.Now += 10)
+        {
+            _engine.Publish("s", $"{i}");
+        }
+
+        Stream.Read(0, 3, 1_000).Select(each => (each.StreamOffset, _engine.BodyOf(each.Message)))
+            .ShouldBe([(2, "2"), (3, "3"), (4, "4")]);
+        Stream.Read(4, 10, maxBytes: 0).ShouldHaveSingleItem().StreamOffset.ShouldBe(4);
+        Stream.Read(long.MaxValue, 10, 1_000).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Offsets_continue_after_retention_and_purge_and_an_oversized_message_removes_nothing()
+    {
+        _engine.Declare("s", _stream with { MaxBytes = 4 });
+        Array.ForEach(["aa", "bb", "cc"], body => _engine.Publish("s", body));
+
+        _engine.Publish("s", "large").Refusal.ShouldBe(Refusal.MessageTooLarge);
+        (Stream.FirstOffset, Stream.NextOffset).ShouldBe((1, 3));
+
+        _engine.Do(new PurgeQueue(_name));
+        (Stream.FirstOffset, Stream.NextOffset).ShouldBe((3, 3));
+    }
+
+    [Fact]
+    public void The_offsets_of_a_deleted_stream_do_not_reach_a_new_stream()
+    {
+        var store = new StoreOffset(_name, Utf8Text.Of("r"), 0) { QueueId = _engine.Declare("s", _stream) };
+        _engine.Do(store).Declared.IsNew.ShouldBeTrue();
+
+        _engine.Do(new DeleteQueue(_name));
+        _engine.Declare("s", _stream);
+
+        _engine.Do(store).Refusal.ShouldBe(Refusal.NoSuchQueue);
+        (Stream.StoredOffsets.Count, _engine.Engine.Used(Resource.Offsets)).ShouldBe((0, 0));
+    }
+
+    [Fact]
+    public void A_policy_gives_a_stream_only_its_retention_and_never_changes_a_type()
+    {
+        _engine.Declare("s", _stream);
+        _engine.Declare("q");
+        SettingChanges changes = new SettingChanges().Set(QueueSetting.MaxMessages, 5).Set(QueueSetting.MaxPriority, 3)
+            .Set(QueueSetting.Stream, 1).SetDeadLetters(DeadLetterTarget.Queue("q"));
+
+        _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, changes)));
+
+        _engine.Queue("s").Settings.ShouldBe(_stream with { MaxMessages = 5 });
+        _engine.Queue("q").Settings.IsStream.ShouldBeFalse();
+    }
+}
