@@ -66,7 +66,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         MaxOffsets = 1,
         MaxPolicies = random.Next(1, 4),
         MaxMemoryBytes = random.OneIn(3) ? random.Next(14_000, 26_000) : EngineLimits.Highest,
-        MaxWorkPerRequest = random.OneIn(6) ? random.Next(50, 150) : 1_000_000,
+        MaxWorkPerRequest = random.OneIn(6) ? random.Next(50, topology.HasCircle ? 60 : 150) : 1_000_000,
         MaxWorkPerEntry = random.OneIn(3) ? random.Next(1, 400) : 1_000_000,
     };
 

@@ -102,6 +102,8 @@ internal static class SituationMinimums
         new(Situation.RoutedByHeaders, "message routed by a headers exchange", Usual),
         new(Situation.DeadLetterHeadersRead, "headers of dead letters read by a leader", Usual),
         new(Situation.IdleCluster, "idle cluster with slow ticks", Usual),
+        new(Situation.RedeliveredBeforeBlocked, "redelivery before blocked messages", Usual),
+        new(Situation.StreamReadFromDisk, "stream read from the disk", Usual),
     ];
 }
 
