@@ -159,10 +159,20 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         await SubscribeAsync(consumer, priority.Value, stream);
     }
 
-    private async ValueTask<StreamArguments> ReadStreamArgumentsAsync(QueueName queue, FieldTable arguments, string tag) =>
-        StreamArguments.FirstIn(arguments) is not { } name ? StreamArguments.None
-        : (await queues.RequireAsync(queue)).Settings.IsStream ? StreamArguments.Read(queue, arguments, tag)
-        : throw new AmqpException(ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': it is no stream");
+    private async ValueTask<StreamArguments> ReadStreamArgumentsAsync(QueueName queue, FieldTable arguments, string tag)
+    {
+        string? name = StreamArguments.FirstIn(arguments);
+        QueueInfo? found = name is not null ? await queues.RequireAsync(queue)
+            : StreamArguments.HasPriority(arguments) ? await channel.Session.FindQueueAsync(queue)
+            : null;
+        if (found is { Settings.IsStream: true })
+        {
+            return StreamArguments.Read(queue, arguments, tag);
+        }
+
+        return name is null ? StreamArguments.None : throw new AmqpException(
+            ReplyCode.PreconditionFailed, $"invalid arg '{name}' for queue '{queue}': it is no stream");
+    }
 
     private async Task SubscribeAsync(AmqpConsumer consumer, long priority, StreamArguments stream)
     {

@@ -13,6 +13,7 @@ public sealed record StreamArguments
     private const string Filter = "x-stream-filter";
     private const string MatchUnfiltered = "x-stream-match-unfiltered";
     private const string Tracking = "x-stream-automatic-offset-tracking";
+    private const string Priority = "x-priority";
     private const int MaxFilterValues = 1_000;
 
     /// <summary>All new messages, and no stored offset.</summary>
@@ -33,15 +34,23 @@ public sealed record StreamArguments
     public static string? FirstIn(FieldTable arguments) =>
         Array.Find([Offset, Filter, MatchUnfiltered, Tracking], name => QueueArguments.Find(arguments, name) is not null);
 
+    /// <summary>Whether the arguments have a consumer priority, which a stream refuses.</summary>
+    public static bool HasPriority(FieldTable arguments) => QueueArguments.Find(arguments, Priority) is not null;
+
     /// <summary>Reads and checks the arguments.</summary>
     /// <param name="consumerTag">The tag that the client has chosen; empty for none.</param>
     /// <exception cref="ProblemException">An argument has a value that is not allowed.</exception>
     public static StreamArguments Read(QueueName queue, FieldTable arguments, string consumerTag)
     {
+        if (HasPriority(arguments))
+        {
+            throw Invalid(Priority, "leave it out, because each consumer of a stream gets all messages");
+        }
+
         return new StreamArguments
         {
             Start = QueueArguments.Find(arguments, Offset) is not { } offset ? default : StartOf(offset)
-                ?? throw Invalid(Offset, "use first, last, next, an offset from 0, a timestamp, or an interval such as 1h"),
+                ?? throw Invalid(Offset, "use first, last, next, an offset, a timestamp, or an interval such as 1h"),
             Values = QueueArguments.Find(arguments, Filter) is not { } filter ? null : ValuesOf(filter)
                 ?? throw Invalid(Filter, $"use a text, or a list of 1 to {MaxFilterValues} texts"),
             MatchesUnfiltered = IsOn(MatchUnfiltered),
@@ -65,8 +74,8 @@ public sealed record StreamArguments
     private static StreamStart? StartOf(Field field) => (field.Type, field.ToObject()) switch
     {
         ('T', long seconds and >= 0) => StreamStart.AtTime(Math.Min(seconds, Message.MaxTimeMs) * 1_000),
-        (_, long offset and >= 0) => StreamStart.AtOffset(offset),
-        (_, string text) => StreamStart.Parse(text),
+        (_, long offset) => offset < 0 ? StreamStart.First : StreamStart.AtOffset(offset),
+        ('S' or 'x', _) => StreamStart.Parse($"{new Utf8Text(field.Value)}"),
         _ => null,
     };
 

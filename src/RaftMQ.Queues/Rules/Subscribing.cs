@@ -23,7 +23,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             state.Consumers.NextSince++,
             queue.Id,
             subscribe.Priority,
-            subscribe.Exclusive && queue.Settings.Type != QueueType.Quorum)
+            subscribe.Exclusive && ObeysExclusive(queue))
         {
             User = subscribe.User,
             AutoAck = subscribe.AutoAck,
@@ -129,7 +129,9 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
     private static bool IsMetered(Queue queue, PrefetchMode mode) =>
         mode == PrefetchMode.Metered && queue.Settings.Type != QueueType.Quorum;
 
-    private static bool IsShutOut(Queue queue, in Subscribe subscribe) => queue.Settings.Type != QueueType.Quorum
+    private static bool ObeysExclusive(Queue queue) => queue.Settings.Type is not (QueueType.Quorum or QueueType.Stream);
+
+    private static bool IsShutOut(Queue queue, in Subscribe subscribe) => ObeysExclusive(queue)
         && (queue.Active is { IsExclusive: true } || (subscribe.Exclusive
             && (queue.Active is not null || queue.Settings is { Type: QueueType.Classic, SingleActiveConsumer: true })));
 

@@ -9,7 +9,7 @@ public static class Interval
 
     /// <summary>
     /// Returns the duration in milliseconds, or null if the text is no interval. The units are Y (365 days), M (30 days), D, h, m
-    /// and s. The result saturates at <see cref="long.MaxValue"/>.
+    /// and s. As in RabbitMQ, 0 is no interval. The result saturates at <see cref="long.MaxValue"/>.
     /// </summary>
     public static long? ParseMs(string text)
     {
@@ -24,6 +24,7 @@ public static class Interval
             _ => null,
         };
         return unitMs is { } unit && long.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out long count)
+            && count > 0
             ? long.CreateSaturating((Int128)count * unit)
             : null;
     }

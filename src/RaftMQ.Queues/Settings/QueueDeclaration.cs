@@ -144,9 +144,10 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
         Dictionary<string, Field> fields = RabbitKey.Index(Arguments);
         foreach ((RabbitKey key, _) in SettingTable.Keys)
         {
-            if (key.Use.HasFlag(KeyUse.Argument) && fields.TryGetValue(key.Argument, out Field field))
+            bool isOwn = key.IsArgumentOf(Type) || (Type == QueueType.Stream && key == SettingTable.FilterSize);
+            if ((isOwn || key.Use.HasFlag(KeyUse.Argument)) && fields.TryGetValue(key.Argument, out Field field))
             {
-                string? advice = !key.IsArgumentOf(Type) ? AdviceOnForeign(key)
+                string? advice = !isOwn ? AdviceOnForeign(key)
                     : !Accepts(key, field) ? $"use {(key.Values.ForArgument ?? key.Values).Allowed}, not {KeyValues.Show(field)}"
                     : key == SettingTable.DeadLetterRoutingKey && Own.DeadLetters is null ? "add x-dead-letter-exchange"
                     : null;
@@ -172,9 +173,11 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             return ("durable", Show(wanted), Show(durable));
         }
 
-        if (Settings.AutoDelete != received.Settings.AutoDelete)
+        // Read the flag as it was sent, because the settings of a stream never have it.
+        bool autoDelete = received.Changes.ApplyTo(received.Settings).AutoDelete;
+        if (Settings.AutoDelete != autoDelete)
         {
-            return ("auto_delete", Show(received.Settings.AutoDelete), Show(Settings.AutoDelete));
+            return ("auto_delete", Show(autoDelete), Show(Settings.AutoDelete));
         }
 
         (Dictionary<string, Field> own, Dictionary<string, Field> other) =

@@ -167,10 +167,10 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     };
 
     internal static readonly KeyValues Age = new(
-        "a number and one of the units Y, M, D, h, m and s",
+        "a number from 1 and one of the units Y, M, D, h, m and s",
         value => value is string text && Interval.ParseMs(text) is not null,
         value => Interval.ParseMs((string)value!),
-        ms => $"{(ms + 999) / 1_000}s");
+        ms => $"{Math.Max((ms + 999) / 1_000, 1)}s");
 
     /// <summary>
     /// The values of <c>delivery-limit</c>. RabbitMQ's limit is the number of times that a message may return.

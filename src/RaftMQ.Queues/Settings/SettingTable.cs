@@ -53,6 +53,10 @@ public static class SettingTable
     internal static readonly RabbitKey DeadLetterRoutingKey = new("dead-letter-routing-key", Argument | PolicyKey, Name);
     internal static readonly RabbitKey AlternateExchange = new("alternate-exchange", PolicyKey, Name, Targets.AllQueues);
 
+    /// <summary>RabbitMQ checks the argument of this name only for a new stream, and ignores the argument otherwise.</summary>
+    internal static readonly RabbitKey FilterSize =
+        new("stream-filter-size-bytes", PolicyKey, Number(16, 255), Targets.AllQueues);
+
     private const KeyUse Own = Argument | PolicyKey | Extension;
     private const KeyUse Everywhere = Argument | PolicyKey | OperatorKey;
 
@@ -239,8 +243,8 @@ public static class SettingTable
         new("quorum-initial-group-size", Argument, Number(1), Targets.Quorum),
         new("target-group-size", PolicyKey | OperatorKey, Number(1), Targets.Quorum),
         new("stream-max-segment-size-bytes", Argument | PolicyKey, Number(0, 3_000_000_000), Targets.Stream),
-        new("initial-cluster-size", Argument | PolicyKey, Number(0), Targets.Stream),
-        new("stream-filter-size-bytes", PolicyKey, Number(16, 255), Targets.AllQueues),
+        new("initial-cluster-size", Argument | PolicyKey, Number(0) with { ForArgument = Number(1) }, Targets.Stream),
+        FilterSize,
         new("ha-mode", Removed, Any, Targets.Classic),
         new("ha-params", Removed, Any, Targets.Classic),
         new("ha-sync-mode", Removed, Any, Targets.Classic),

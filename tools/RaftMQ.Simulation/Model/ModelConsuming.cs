@@ -74,7 +74,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
         (ModelQueue? queue, Refusal refusal) = engine.Find(subscribe.Queue, subscribe.Session);
         refusal = refusal != Refusal.None ? refusal
             : FindConsumer(subscribe.Consumer).Consumer is not null ? Refusal.ConsumerExists
-            : queue!.Settings.Type == QueueType.Quorum ? Refusal.None
+            : queue!.Settings.Type is QueueType.Quorum or QueueType.Stream ? Refusal.None
             : queue.Consumers.Any(other => other.IsActive && (other.IsExclusive || subscribe.Exclusive))
                 || (subscribe.Exclusive && queue.Settings is { Type: QueueType.Classic, SingleActiveConsumer: true })
                 ? Refusal.ExclusiveConsumer
@@ -93,7 +93,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             Session = engine.SessionOf(subscribe.Session),
             Since = ++_lastConsumer,
             Priority = subscribe.Priority,
-            IsExclusive = subscribe.Exclusive && !isQuorum,
+            IsExclusive = subscribe.Exclusive && !isQuorum && !queue.Settings.IsStream,
             User = subscribe.User,
             Prefetch = queue.Settings.IsStream ? 0 : subscribe.Prefetch,
             FirstPrefetch = isQuorum ? subscribe.Prefetch : 0,
