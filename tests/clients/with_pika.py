@@ -1,4 +1,7 @@
-"""Publishes and consumes with pika while the leader is killed. No confirmed message may be lost."""
+"""Publishes and consumes with pika while the leader is killed. No confirmed message may be lost.
+
+Before that, reads a stream and consumes message groups.
+"""
 import os
 import subprocess
 import time
@@ -66,6 +69,63 @@ def publish_to_nobody(channel):
         pass
 
 
+def read_stream(channel):
+    """pika rejects its buffered messages when it cancels. A named reader must get them at its next start."""
+    stream, count = "with-pika-stream", 20
+    channel.confirm_delivery()
+    channel.queue_declare(stream, durable=True, arguments={"x-queue-type": "stream"})
+    for number in range(count):
+        channel.basic_publish("", stream, str(number).encode())
+    channel.basic_qos(prefetch_count=count)
+
+    def read(wanted):
+        offsets = []
+
+        def on_message(_, method, properties, body):
+            offsets.append(properties.headers["x-stream-offset"])
+            assert int(body) == offsets[-1], f"offset {offsets[-1]} has the message {body}"
+            channel.basic_ack(method.delivery_tag)
+            if len(offsets) == wanted:
+                # pika has no public way to see its buffer. Each round trip lets it read from the socket.
+                while len(channel._pending_events) < count - 1 - offsets[-1]:
+                    channel.queue_declare(stream, passive=True)
+                channel.stop_consuming()
+
+        arguments = {"x-stream-offset": b"first", "x-stream-automatic-offset-tracking": True}
+        channel.basic_consume(stream, on_message, consumer_tag="reader", arguments=arguments)
+        channel.start_consuming()
+        return offsets
+
+    offsets = read(5) + read(7) + read(8)
+    assert offsets == list(range(count)), f"the named reader got {offsets}"
+    print(f"pika: a named reader got each of {count} messages once, in three subscriptions")
+
+
+def consume_groups(channel):
+    queue = "with-pika-groups"
+    channel.confirm_delivery()
+    channel.queue_declare(queue, durable=True, arguments={"x-max-per-group": 1})
+    for body in ["a1", "a2", "b1", "b2"]:
+        channel.basic_publish("", queue, body.encode(), pika.BasicProperties(headers={"x-group-id": body[0]}))
+    deliveries = channel.consume(queue)
+
+    def expect(wanted):
+        method, _, body = next(deliveries)
+        assert body.decode() == wanted, f"{body} came instead of {wanted}"
+        return method.delivery_tag
+
+    held = expect("a1")
+    channel.basic_ack(expect("b1"))
+    channel.basic_ack(expect("b2"))
+    channel.basic_nack(held)
+    channel.basic_ack(expect("a1"))
+    channel.basic_ack(expect("a2"))
+    print("pika: a held message blocked only its own group")
+
+
+with pika.BlockingConnection([pika.ConnectionParameters("127.0.0.1", port) for port in PORTS]) as first:
+    read_stream(first.channel())
+    consume_groups(first.channel())
 in_any_connection(publish)
 while len(received) < COUNT:
     in_any_connection(consume)
