@@ -4,23 +4,24 @@ using RaftMQ.Conformance.Programs;
 
 namespace RaftMQ.Conformance.Tests;
 
-/// <summary>RaftMQ shows a client what RabbitMQ 4.2.5 did. docs/internals/conformance.md says how the file was made.</summary>
+/// <summary>RaftMQ shows a client what RabbitMQ 4.2.5 did. docs/internals/conformance.md says how to record them.</summary>
 public sealed class RecordedProgramTests
 {
-    private static readonly List<Recording> Programs = Recording.Load(Path.Combine(AppContext.BaseDirectory, "recorded.txt.br"));
-
-    /// <summary>Three nodes take twice the time, so they run half of the programs.</summary>
+    /// <summary>Three nodes take twice the time, so they run fewer programs.</summary>
     [Theory]
-    [InlineData(1, 300)]
-    [InlineData(3, 150)]
-    public async Task No_program_shows_a_difference_that_is_not_allowed(int nodes, int programs)
+    [InlineData("recorded.txt.br", 1, 300)]
+    [InlineData("recorded.txt.br", 3, 150)]
+    [InlineData("streams.txt.br", 1, 60)]
+    [InlineData("stream-cases.txt", 3, 9)]
+    public async Task No_program_shows_a_difference_that_is_not_allowed(string file, int nodes, int programs)
     {
+        List<Recording> recorded = Recording.Load(Path.Combine(AppContext.BaseDirectory, file));
         await using LocalCluster cluster = await LocalCluster.StartAsync(nodes);
         var referee = new Referee(rabbit: null, [cluster], timeout: TimeSpan.FromSeconds(30));
 
         // Each difference costs the whole timeout, so a few are enough.
         await Parallel.ForEachAsync(
-            Programs.Take(programs).TakeWhile(_ => referee.Differences.Count == 0),
+            recorded.Take(programs).TakeWhile(_ => referee.Differences.Count == 0),
             new ParallelOptions { MaxDegreeOfParallelism = 48 },
             async (program, _) => await referee.CompareAsync(program));
 

@@ -10,13 +10,31 @@ public sealed class AllowedDifferenceTests
     [Fact]
     public void The_reference_has_the_same_rows_and_at_most_fifteen()
     {
-        IEnumerable<string> rows = File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
-            .SkipWhile(line => line != "## What is different from RabbitMQ").Skip(1).TakeWhile(line => !line.StartsWith('#'))
-            .Where(line => line.StartsWith('|')).Skip(2).Select(line => line.Split('|')[1].Trim());
-
-        rows.ShouldBe(AllowedDifference.All.Select(row => row.Name));
-        AllowedDifference.All.Count.ShouldBeLessThanOrEqualTo(15);
+        RowsBelow("## What is different from RabbitMQ").ShouldBe(AllowedDifference.General.Select(row => row.Name));
+        AllowedDifference.General.Count.ShouldBeLessThanOrEqualTo(15);
     }
+
+    [Fact]
+    public void The_reference_has_the_same_rows_for_streams_and_at_most_eight()
+    {
+        RowsBelow("## Streams").ShouldBe(AllowedDifference.OfStreams.Select(row => row.Name));
+        AllowedDifference.OfStreams.Count.ShouldBeLessThanOrEqualTo(8);
+    }
+
+    [Theory]
+    [InlineData("body=m1 headers={t={a=1} x-stream-offset=0}", "properties of a delivery")]
+    [InlineData("body=m1 headers={t={a=1} x-stream-offset=1}", null)]
+    [InlineData("body=m1 headers={t={a=1} x-stream-offset=0} delivery-mode=2", null)]
+    [InlineData("body=m2 headers={x-stream-offset=0} delivery-mode=1", null)]
+    public void A_delivery_from_a_stream_may_differ_only_in_the_converted_properties(string ours, string? row) => RowOf(
+        """
+        1 queue.declare queue=q arguments={x-queue-type=stream}
+        1 basic.consume queue=q
+        1 basic.qos prefetch-count=1
+        1 basic.publish routing-key=q body=m1 headers={t={a=1}}
+          1 basic.deliver body=m1 headers={x-stream-offset=0} delivery-mode=1
+        """,
+        $"1 basic.deliver {ours}").ShouldBe(row);
 
     [Theory]
     [InlineData("messages=1", "a message at its delivery limit")]
@@ -118,6 +136,11 @@ public sealed class AllowedDifferenceTests
           1 basic.get-ok body={{body}} redelivered headers={x-last-death-queue=p}
         """,
         $"1 basic.get-ok body={body} headers={{x-last-death-queue=p}}").ShouldBe(row);
+
+    private static IEnumerable<string> RowsBelow(string heading) =>
+        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
+            .SkipWhile(line => line != heading).Skip(1).TakeWhile(line => !line.StartsWith('#'))
+            .Where(line => line.StartsWith('|')).Skip(2).Select(line => line.Split('|')[1].Trim());
 
     private static string? RowOf(string recording, params string[] actual)
     {

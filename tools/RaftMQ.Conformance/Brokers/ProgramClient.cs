@@ -132,8 +132,8 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         [
             .. _events.OrderBy(seen => seen.Channel).ThenBy(seen => seen.Fields.Text("consumer-tag"), StringComparer.Ordinal)
                 .ThenBy(seen => seen.Fields.Integer("publish")).ThenBy(seen => seen.Name != "basic.return")
-                .Select(seen => seen.With((Table)Normalize(seen.Fields)!)),
-            .. states,
+                .Select(seen => WithoutStreamCounts(seen.With((Table)Normalize(seen.Fields)!))),
+            .. states.Select(WithoutStreamCounts),
             .. _isListing ? await ListQueuesAsync() : [],
         ];
     }
@@ -148,6 +148,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         _timeout.Dispose();
         await broker.RequestAsync(HttpMethod.Delete, $"vhosts/{_virtualHost}");
     }
+
+    /// <summary>
+    /// RabbitMQ's <c>declare-ok</c> has an old message count for a stream, and no consumers. So only
+    /// <see cref="Method.QueueList"/> compares the counts of a stream.
+    /// </summary>
+    private Method WithoutStreamCounts(Method seen) => _queues.GetValueOrDefault(seen.Queue) is { IsStream: true }
+        ? seen.With(seen.Fields.Without("messages", "consumers"))
+        : seen;
 
     private string RealName(string name) => _aliases.FindLast(each => each.Alias == name).Name ?? name;
 
@@ -177,6 +185,7 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
 
         Probe probe = _queues.GetValueOrDefault(name) ?? new Probe(ProbeConnection, FirstProbe + _step);
+        probe = isDeclared && !declaration.Fields.Flag("passive") ? probe with { IsStream = declaration.DeclaresStream } : probe;
         _queues[name] = isDeclared && declaration.Fields.Flag("exclusive") ? probe with { Connection = connection } : probe;
     }
 
@@ -314,5 +323,5 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         }
     }
 
-    private sealed record Probe(int Connection, int Channel);
+    private sealed record Probe(int Connection, int Channel, bool IsStream = false);
 }

@@ -1,9 +1,10 @@
 using static RaftMQ.Conformance.Comparison.Causes;
+using static RaftMQ.Conformance.Comparison.StreamCauses;
 
 namespace RaftMQ.Conformance.Comparison;
 
 /// <summary>
-/// An intended difference between RaftMQ and RabbitMQ. Each instance is a row of the table in docs/reference/amqp.md.
+/// An intended difference between RaftMQ and RabbitMQ. Each instance is a row of a table in docs/reference/amqp.md.
 /// </summary>
 /// <param name="Reason">Why RaftMQ keeps the difference.</param>
 /// <param name="Predicates">
@@ -11,7 +12,7 @@ namespace RaftMQ.Conformance.Comparison;
 /// </param>
 internal sealed record AllowedDifference(string Name, string Reason, params Func<Difference, History, bool>[] Predicates)
 {
-    public static IReadOnlyList<AllowedDifference> All { get; } =
+    public static IReadOnlyList<AllowedDifference> General { get; } =
     [
         new("a message at its delivery limit", "stronger: it is not lost", PurgesParkedMessages, ListsParkedMessages)
         {
@@ -40,6 +41,20 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         new("the name of the server", "RaftMQ does not claim to be another product"),
     ];
 
+    public static IReadOnlyList<AllowedDifference> OfStreams { get; } =
+    [
+        new("retention", "stronger: it is exact"),
+        new("starts and filters", "stronger: they are exact"),
+        new("properties of a delivery", "stronger: nothing is lost", KeepsProperties) { EndsProgram = false },
+        new("counts", "stronger: they are exact", CountsDeletedMessages) { EndsProgram = false },
+        new("`if-empty` and `if-unused`", "stronger: nothing is lost", DeletesConditionally),
+        new("no prefetch, `no-ack`, `queue.purge`", "only allows more", AllowsMore),
+        new("`basic.get` and invalid values", "refused loudly, and the connection stays", RefusesGet, RefusesInterval),
+        new("stored offsets", "only with an argument that RabbitMQ does not have"),
+    ];
+
+    public static IReadOnlyList<AllowedDifference> All { get; } = [.. General, .. OfStreams];
+
     /// <summary>
     /// Whether the comparison of a program ends at this difference, because the difference leaves the brokers in different
     /// states.
@@ -50,7 +65,10 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
     public static AllowedDifference? Explaining(Difference difference)
     {
         var history = new History(difference.Recording);
+
+        // The general predicates accept other orders and counts. They must not excuse a wrong delivery from a stream.
+        bool isOfStream = difference.Missing.Concat(difference.Extra).Any(seen => seen.IsStreamDelivery);
         return difference.IsFailure ? null
-            : All.FirstOrDefault(row => row.Predicates.Any(explains => explains(difference, history)));
+            : (isOfStream ? OfStreams : All).FirstOrDefault(row => row.Predicates.Any(explains => explains(difference, history)));
     }
 }

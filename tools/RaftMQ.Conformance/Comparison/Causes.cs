@@ -253,8 +253,7 @@ internal static class Causes
             && history.SubscriptionOf(seen) is { } consumer && history.HasSharedPrefetch(consumer.Queue)));
 
     public static bool RefusesType(Difference difference, History history) =>
-        (difference.Step.Arguments.Text("x-queue-type") == "stream" || difference.Step.Fields.Text("type") == "x-local-random")
-        && History.IsRefusal(difference.Extra);
+        difference.Step.Fields.Text("type") == "x-local-random" && History.IsRefusal(difference.Extra);
 
     public static bool RefusesPattern(Difference difference, History history) =>
         difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)

@@ -24,6 +24,7 @@ internal sealed class Coverage
         var history = new History(compared);
         IEnumerable<(string, string)> pairs =
             from queue in history.Queues
+            where !history.IsStream(queue)
             let keys = history.SettingsOf(queue).Select(each => each.Key).Append(history.IsQuorum(queue) ? "quorum" : "classic")
             from first in keys
             from second in keys

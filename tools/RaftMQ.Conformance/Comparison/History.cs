@@ -59,6 +59,17 @@ internal sealed class History(Recording recording)
     public bool IsQuorum(string queue) =>
         Declarations.LastOrDefault(step => NameOf(step) == queue)?.Arguments.Text("x-queue-type") == "quorum";
 
+    public bool IsStream(string queue) => Declarations.LastOrDefault(step => NameOf(step) == queue)?.DeclaresStream == true;
+
+    /// <summary>The steps that may have published the message of a delivery. An empty body matches several steps.</summary>
+    public IEnumerable<Method> PublishesOf(Method delivery) => _accepted
+        .Where(step => step.Name == "basic.publish" && (delivery.Body == "" || step.Body == delivery.Body.Split('-')[0]));
+
+    /// <summary>Whether the channel of the last step has a prefetch for each consumer.</summary>
+    public bool HasPrefetch() => _accepted
+        .FindLast(step => step.Channel == recording.Steps[^1].Channel && (step.IsClose || step.Name == "basic.qos"))
+        is { Fields: var last } && last.Integer("prefetch-count") > 0 && !last.Flag("global");
+
     /// <summary>
     /// Returns the settings of a queue: its arguments without the prefix <c>x-</c>, and the keys of all policies whose patterns
     /// match the name of the queue.

@@ -194,7 +194,7 @@ internal sealed partial class Generator
         Table fields = isQueue ? first.Fields.Without("alias").With("queue", NameOf(first)) : first.Fields;
         Table arguments = first.Arguments;
         string flag = Word(isQueue ? "durable exclusive auto-delete passive" : "durable auto-delete internal passive");
-        Setting setting = Pick(Setting.All);
+        Setting setting = Pick(first.DeclaresStream && Chance(70) ? Setting.OfStreams : Setting.All);
         string argument = isQueue
             ? Pick($"x-{setting.Key}={Word(setting.Valid)}", $"x-queue-type={Word("classic quorum")}")
             : Word("alternate-exchange=e1 alternate-exchange=e2 x-unknown=2");

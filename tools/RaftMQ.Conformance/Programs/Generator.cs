@@ -90,13 +90,7 @@ internal sealed partial class Generator
             Publish();
         }
 
-        for (int end = _steps.Count + _random.Next(12, 28); _steps.Count < end;)
-        {
-            (int Weight, Action Add)[] choices = Choices();
-            int choice = _random.Next(choices.Sum(each => each.Weight));
-            choices.First(each => (choice -= each.Weight) < 0).Add();
-        }
-
+        AddRandomSteps(Choices);
         Add(0, Method.QueueList);
         foreach (int channel in _channels)
         {
@@ -109,6 +103,16 @@ internal sealed partial class Generator
         }
 
         return _steps;
+    }
+
+    private void AddRandomSteps(Func<(int Weight, Action Add)[]> currentChoices)
+    {
+        for (int end = _steps.Count + _random.Next(12, 28); _steps.Count < end;)
+        {
+            (int Weight, Action Add)[] choices = currentChoices();
+            int choice = _random.Next(choices.Sum(each => each.Weight));
+            choices.First(each => (choice -= each.Weight) < 0).Add();
+        }
     }
 
     private (int Weight, Action Add)[] Choices() =>

@@ -19,6 +19,10 @@ internal sealed record Method(int Channel, string Name, Table Fields)
 
     public bool IsDelivery => Name is "basic.deliver" or "basic.get-ok";
 
+    public bool IsStreamDelivery => IsDelivery && Headers.ContainsKey("x-stream-offset");
+
+    public bool DeclaresStream => Arguments.Text("x-queue-type") == "stream";
+
     public bool IsClose => Name is "channel.close" or "connection.close" or "socket.kill";
 
     /// <summary>Whether the step can requeue, settle or drop several messages.</summary>

@@ -8,11 +8,12 @@ internal enum Places
     QuorumArgument = 2,
     Policy = 4,
     OperatorPolicy = 8,
+    StreamArgument = 16,
     Argument = ClassicArgument | QuorumArgument,
     Everywhere = Argument | Policy | OperatorPolicy,
 }
 
-/// <summary>A queue argument or policy key of RabbitMQ 4.2. The settings of streams are omitted.</summary>
+/// <summary>A queue argument or policy key of RabbitMQ 4.2.</summary>
 /// <param name="Key">The policy key. The name of the queue argument is this key with the prefix <c>x-</c>.</param>
 /// <param name="Feature">The feature that a program must have to use the setting.</param>
 /// <param name="Valid">Typical valid values, separated by spaces. A value that is listed twice is chosen more often.</param>
@@ -29,6 +30,7 @@ internal sealed record Setting(string Key, Feature Feature, Places Places, strin
     private const string OddTimes = "-1 soon \"3600000\" 1.5 true null 4294967296 315360000000 315360000001";
     private const string OddWords = "nonsense \"\" 1 true null";
 
+    /// <summary>The settings of classic and quorum queues.</summary>
     public static IReadOnlyList<Setting> All { get; } =
     [
         new("max-length", Feature.Lengths, Places.Everywhere, "0 1 1 2 2 3 2:I 1:b 3:s", OddCounts),
@@ -58,6 +60,20 @@ internal sealed record Setting(string Key, Feature Feature, Places Places, strin
         new("target-group-size", Feature.Inert, Places.Policy | Places.OperatorPolicy, "1 3", "0 -1 two"),
         new("alternate-exchange", Feature.Alternates, Places.Policy, "e0 e1 e2 missing", "1 true \"\""),
         new("unknown", Feature.Inert, Places.Argument, "1 text", "null [1] {a=1}"),
+    ];
+
+    /// <summary>The settings of streams. No program reaches a retention, because RabbitMQ removes only whole segments.</summary>
+    public static IReadOnlyList<Setting> OfStreams { get; } =
+    [
+        .. new (string Key, string Valid, string Odd)[]
+        {
+            ("max-age", "1Y 1M 7D 1h 60m 3600s", "0s 1d 1.5h \"5\" 5 20Y soon"),
+            ("max-length-bytes", "20000000000 100000000:I", OddCounts),
+            ("stream-max-segment-size-bytes", "100000000 3000000000", "-1 3000000001 two"),
+            ("stream-filter-size-bytes", "16 32:b 255", "15 256 two"),
+            ("initial-cluster-size", "1 3", "0 -1 two"),
+            ("queue-leader-locator", "client-local balanced", OddWords),
+        }.Select(each => new Setting(each.Key, Feature.Inert, Places.StreamArgument | Places.Policy, each.Valid, each.Odd)),
     ];
 
     /// <summary>
