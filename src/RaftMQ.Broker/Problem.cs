@@ -86,7 +86,14 @@ public sealed record Problem(Reason Reason, string? What = null)
         {
             string host = VirtualHost is null ? "" : $"?vhost={Uri.EscapeDataString(VirtualHost)}";
             (string place, string? name) = Queue is null ? ("{exchange}", Exchange) : ("{queue}", Queue);
-            return name is null ? Advice : Advice?.Replace(place, Uri.EscapeDataString(name) + host);
+            if (name is null || Advice?.Split(place, 2) is not [string before, string after])
+            {
+                return Advice;
+            }
+
+            // The query follows the whole path, which may continue after the name.
+            int restOfPath = after.TakeWhile(character => character == '/' || char.IsAsciiLetter(character)).Count();
+            return before + Uri.EscapeDataString(name) + after.Insert(restOfPath, host);
         }
     }
 
