@@ -30,7 +30,8 @@ public sealed partial class MessageBroker
     internal Sampler History => EnsureInitialized(
         ref field, () => new Sampler(Node, Clients.Counts, Clock, Sampler.BudgetOf(Configuration.Replica.Heap.Bytes)));
 
-    internal OverviewSampler Overviews => EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers, History));
+    internal OverviewSampler Overviews =>
+        EnsureInitialized(ref field, () => new OverviewSampler(Node, Monitor, Peers, History, StreamGaps));
 
     internal OverviewStreams Streams =>
         EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews, History));

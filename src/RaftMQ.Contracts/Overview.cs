@@ -68,11 +68,12 @@ public sealed record OverviewProblem(
 /// <summary>The message counts of one or several queues. The counters from published to moved never decrease.</summary>
 /// <param name="Queues">How many queues are counted.</param>
 /// <param name="Consumers">Subscribed consumers.</param>
-/// <param name="Ready">Messages that can be received.</param>
+/// <param name="Ready">Messages that can be received, and the messages of streams.</param>
 /// <param name="Held">Messages that were received and are not settled.</param>
 /// <param name="Delayed">Messages that are not due yet.</param>
+/// <param name="Blocked">Messages that wait for other messages of their group.</param>
 /// <param name="Parked">Messages that wait for a redrive.</param>
-/// <param name="Bytes">The size of the messages in all four states.</param>
+/// <param name="Bytes">The size of the messages in all states.</param>
 /// <param name="Published">Messages that were added.</param>
 /// <param name="Delivered">Deliveries since the reporting node loaded its state.</param>
 /// <param name="Accepted">Messages that consumers have accepted.</param>
@@ -80,7 +81,7 @@ public sealed record OverviewProblem(
 /// <param name="Dropped">Messages that were removed from a full queue.</param>
 /// <param name="Moved">Messages that went to another queue: dead letters, and redrives.</param>
 public sealed record OverviewTotals(
-    int Queues, int Consumers, long Ready, long Held, long Delayed, long Parked, long Bytes,
+    int Queues, int Consumers, long Ready, long Held, long Delayed, long Blocked, long Parked, long Bytes,
     long Published, long Delivered, long Accepted, long Expired, long Dropped, long Moved);
 
 /// <summary>How fast the counters grow.</summary>

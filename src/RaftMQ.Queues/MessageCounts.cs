@@ -17,6 +17,9 @@ public readonly record struct MessageCounts
     /// <summary>Messages that can be received, including isolated messages.</summary>
     public long Ready { get; init; }
 
+    /// <summary>The part of <see cref="Ready"/> that streams keep. These messages wait for nobody.</summary>
+    public long InStreams { get; init; }
+
     /// <summary>Messages that a consumer or a receive request holds.</summary>
     public long Held { get; init; }
 
@@ -28,6 +31,12 @@ public readonly record struct MessageCounts
 
     /// <summary>Messages that wait for a redrive.</summary>
     public long Parked { get; init; }
+
+    /// <summary>The messages in all states.</summary>
+    public long Total => Ready + Held + Delayed + Blocked + Parked;
+
+    /// <summary>The messages as RabbitMQ's tools see them: blocked messages are ready.</summary>
+    public Depth Depth => new(Ready + Blocked, Held, Parked);
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }
@@ -48,6 +57,7 @@ public readonly record struct MessageCounts
         FullQueues = FullQueues + other.FullQueues,
         Consumers = Consumers + other.Consumers,
         Ready = Ready + other.Ready,
+        InStreams = InStreams + other.InStreams,
         Held = Held + other.Held,
         Delayed = Delayed + other.Delayed,
         Blocked = Blocked + other.Blocked,

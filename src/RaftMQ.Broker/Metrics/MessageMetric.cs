@@ -13,8 +13,9 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
     [
         new(
             "messages", Message, "Messages by their state",
-            new(c => c.Ready, State("ready")), new(c => c.Held, State("held")), new(c => c.Delayed, State("delayed")),
-            new(c => c.Parked, State("parked"))),
+            new(c => c.Ready - c.InStreams, State("ready")), new(c => c.Held, State("held")),
+            new(c => c.Delayed, State("delayed")), new(c => c.Parked, State("parked")),
+            new(c => c.Blocked, State("blocked")) { IsRare = true }, new(c => c.InStreams, State("stored")) { IsRare = true }),
         new("messages.size", "By", "Size of the messages", new Value(c => c.Bytes)),
         new("consumers", "{consumer}", "AMQP consumers", new Value(c => c.Consumers)),
         Counter("messages.published", "Messages that came into a queue", new Value(c => c.Counters.Published)),
@@ -43,5 +44,9 @@ internal sealed record MessageMetric(string Name, string Unit, string Help, para
     private static KeyValuePair<string, object?> Reason(string reason) => new("reason", reason);
 
     /// <summary>One series of the metric.</summary>
-    public sealed record Value(Func<MessageCounts, long> Of, params KeyValuePair<string, object?>[] Tags);
+    public sealed record Value(Func<MessageCounts, long> Of, params KeyValuePair<string, object?>[] Tags)
+    {
+        /// <inheritdoc cref="MessageMetric.IsRare"/>
+        public bool IsRare { get; init; }
+    }
 }

@@ -38,7 +38,7 @@ internal static class QueueMetrics
                 byte[] begin = Encoding.UTF8.GetBytes($"{name}{{{own}");
                 for (int next = 0; next < selected.Length;)
                 {
-                    next = Fill(chunk, begin, value, metric.IsRare, selected, next);
+                    next = Fill(chunk, begin, value, metric.IsRare || value.IsRare, selected, next);
                     await output.WriteAsync(chunk.WrittenMemory, cancellation);
                     chunk.ResetWrittenCount();
                 }

@@ -1,5 +1,6 @@
 using System.Text;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Node.Telemetry;
@@ -205,11 +206,12 @@ public sealed partial class BrokerSession
         await Caller.RequireReadAsync(queue, Aborted);
         StoredMessage[]? found = null;
         bool[] haveGroups = [];
+        BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages =
             await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
         return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
-            : [.. messages.Select((message, place) =>
-                new PeekedMessage(message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null))];
+            : [.. messages.Select((message, place) => new PeekedMessage(
+                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null, blocking?[place].Why))];
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -225,6 +227,8 @@ public sealed partial class BrokerSession
                     .TakeWhile((stored, place) => (bytes += stored.Message.Length) <= maxBytes || place == 0),
             ];
             haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
+            blocking = state != MessageState.Blocking ? null
+                : Array.ConvertAll(found, stored => BlockingMessage.Of(engine, stored, info.Subscribed));
             return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
             {
                 Origin = engine.OriginOf(queue, stored),
@@ -378,7 +382,8 @@ public sealed partial class BrokerSession
 
 /// <summary>A message that stays in its queue, with its holder.</summary>
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
-public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group);
+/// <param name="Why">For <see cref="MessageState.Blocking"/>: why the message still blocks its group.</param>
+public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why);
 
 /// <summary>The options of a receive request.</summary>
 /// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>

@@ -145,7 +145,7 @@ public sealed record HostTotals(HostStatistics Statistics, int Queues, int Excha
             from host in state.VirtualHosts()
             let sum = sums.GetValueOrDefault(host.Id)
             select new HostTotals(
-                HostStatistics.Of(state, host.Id, new(sum.Ready, sum.Held, sum.Parked)), sum.Queues,
+                HostStatistics.Of(state, host.Id, sum.Depth), sum.Queues,
                 exchanges.GetValueOrDefault(host.Id) + 1, sum.Consumers);
     }
 }

@@ -69,8 +69,7 @@ internal sealed record LimitUse(
         return from host in hosts
                let most = disk.MostFor(host.DiskBytes)
                where host.DiskBytes >= most * Nearly
-               let messages = host.Counts.Ready + host.Counts.Held + host.Counts.Delayed + host.Counts.Parked
-               let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, messages, most) > most
+               let isReached = host.DiskBytes + NeededSpace(host.DiskBytes, host.Counts.Total, most) > most
                select new LimitUse(Resource.Bytes, host.Host.Id, host.DiskBytes, limit, IsOwn: false, isReached, node);
     }
 

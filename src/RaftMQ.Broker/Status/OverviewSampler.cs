@@ -2,6 +2,7 @@ using System.Diagnostics;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.History;
 using RaftMQ.Broker.Security;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Queues;
@@ -11,7 +12,8 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Broker.Status;
 
 /// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
-internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor, PeerQuestions peers, Sampler history)
+internal sealed class OverviewSampler(
+    IQueueService queues, NodeMonitor monitor, PeerQuestions peers, Sampler history, StreamGaps gaps)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
@@ -60,7 +62,7 @@ internal sealed class OverviewSampler(IQueueService queues, NodeMonitor monitor,
     {
         long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         long? logTimeMs = queues.Status.LogTimeOffsetMs + Environment.TickCount64;
-        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs, history));
+        Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs, history, gaps));
         (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
         ReadResult<QueueSurvey>? read = await reading;
         var cluster = new ClusterSurvey(

@@ -7,6 +7,7 @@ namespace RaftMQ.Broker.Status;
 public static partial class QueueProblems
 {
     private const int MaxBindings = 5;
+    private const int MaxReaders = 5;
 
     /// <summary>Says why messages of a queue are not received, in one line for each reason, and what to do.</summary>
     public static IEnumerable<string> Explain(QueueFacts facts)
@@ -16,13 +17,16 @@ public static partial class QueueProblems
             return [$"there is no queue {facts.Queue}; create it: raftmq queue create {facts.Argument}"];
         }
 
-        IEnumerable<string?> findings =
+        IEnumerable<string?> findings = info.NextOffset is not null ? OfStream(facts, info) :
         [
             Ready(facts.Argument, info),
             Held(facts, info),
             Delayed(facts, info),
+            Blocked(facts.Argument, info),
+            .. facts.Blocking.Select(message =>
+                $"the group \"{message.Group}\" waits for message {message.Id}, which {message.Why}"),
             Parked(facts.Argument, info),
-            info is { Ready: 0, Held: 0, Delayed: 0, Parked: 0 } ? Empty(info) : null,
+            info is { Ready: 0, Held: 0, Delayed: 0, Blocked: 0, Parked: 0 } ? Empty(info) : null,
             Bindings(facts),
             DeadLetters(facts, info),
             Full(facts.Argument, info),
@@ -34,6 +38,39 @@ public static partial class QueueProblems
     /// <summary>Where the settings send dead letters: to a queue, to an exchange, or nowhere.</summary>
     public static (string? Queue, string? Exchange) DeadLetterTargetOf(QueueResponse info) =>
         SettingOf(info, "deadLetterQueue") is { } queue ? (queue, null) : (null, SettingOf(info, "deadLetterExchange"));
+
+    private static IEnumerable<string?> OfStream(QueueFacts facts, QueueResponse info) =>
+    [
+        info.Ready == 0 ? $"the stream is empty; the next message gets the offset {info.NextOffset}"
+            : $"the stream keeps {Plural.Of(info.Ready, "message")}, at the offsets {info.FirstOffset} to {info.NextOffset - 1}; "
+                + $"an AMQP consumer without x-stream-offset gets only new ones; to read them: raftmq read {facts.Argument}",
+        Retention(facts.Argument, info),
+        .. (info.Offsets ?? []).OrderByDescending(reader => reader.Lag).Take(MaxReaders).Select(reader => Reader(reader, info)),
+        info.Offsets?.Count > MaxReaders ? $"to see all readers: raftmq queue offsets list {facts.Argument}" : null,
+        Bindings(facts),
+        Policy(facts),
+    ];
+
+    private static string Retention(string queue, QueueResponse info)
+    {
+        string[] limits =
+        [
+            .. from name in (string[])["timeToLiveMs", "maxBytes", "maxMessages"]
+               where SettingOf(info, name) is not null
+               select $"{JsonNamingPolicy.KebabCaseLower.ConvertName(name)} {SettingOf(info, name)}",
+        ];
+        return limits.Length == 0 ? $"the stream has no retention; {RetentionAdvice(queue)}"
+            : $"its retention ({string.Join(", ", limits)}) has removed {Plural.Of(info.Expired + info.Dropped, "message")}";
+    }
+
+    private static string Reader(OffsetResponse reader, QueueResponse info) =>
+        $"the reader \"{reader.Reader}\" is {(reader.Lag == 0 ? "at the end" : $"{Plural.Of(reader.Lag, "message")} behind")}"
+        + (info.FirstOffset - reader.Offset is > 0 and long missed ? $"; the stream has removed {missed:N0} of them" : "");
+
+    private static string? Blocked(string queue, QueueResponse info) =>
+        info.Blocked == 0 ? null
+        : $"{Plural.Of(info.Blocked, "message")} blocked by other messages of the same group (max-per-group "
+            + $"{SettingOf(info, "maxPerGroup")}); to see those: raftmq peek {queue} --state blocking";
 
     /// <summary>Why ready messages are not delivered: either no client receives, or the consumers are busy.</summary>
     private static string? Ready(string queue, QueueResponse info)
@@ -143,7 +180,7 @@ public static partial class QueueProblems
     private static bool RefusesWhenFull(QueueResponse info) => SettingOf(info, "overflow") is null or "reject";
 
     private static bool IsFull(QueueResponse info) =>
-        IsFullOfBytes(info) || info.Ready + info.Delayed >= (long?)info.Settings.GetValueOrDefault("maxMessages");
+        IsFullOfBytes(info) || info.Ready + info.Delayed + info.Blocked >= (long?)info.Settings.GetValueOrDefault("maxMessages");
 
     /// <summary>
     /// Whether the queue has reached <c>maxBytes</c>. The reported size includes held and parked messages, but the limit does not
@@ -172,6 +209,9 @@ public sealed record QueueFacts(string Queue)
 
     /// <summary>When the first delayed message is ready, as text.</summary>
     public string? FirstReady { get; init; }
+
+    /// <summary>The first messages that block their groups.</summary>
+    public IReadOnlyList<PeekedMessageResponse> Blocking { get; init; } = [];
 
     /// <summary>The policy that applies, if any.</summary>
     public PolicyResponse? Policy { get; init; }

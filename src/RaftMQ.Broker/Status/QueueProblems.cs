@@ -10,7 +10,7 @@ public static partial class QueueProblems
     /// <summary>A consumer is stalled if it settles nothing for this long. A shorter silence may just be a long job.</summary>
     internal const int StalledMs = 5 * 60_000;
 
-    /// <summary>The minimum number of ready messages for the warning that nobody receives from a queue.</summary>
+    /// <summary>The minimum number of waiting messages for the warning that nobody receives from a queue.</summary>
     private const int UnreadMessages = 1_000;
 
     /// <summary>
@@ -18,6 +18,14 @@ public static partial class QueueProblems
     /// the time since their last receive request shows that they have stopped.
     /// </summary>
     private const int UnreadMs = 60_000;
+
+    /// <summary>A stream without retention is reported from this many messages, or from <see cref="UnlimitedBytes"/>.</summary>
+    private const int UnlimitedMessages = 10_000;
+
+    private const int UnlimitedBytes = 100 << 20;
+
+    /// <summary>A stream is growing if its last message is younger than this.</summary>
+    private const int GrowingMs = 60 * 60_000;
 
     private static readonly Kind[] _kinds =
     [
@@ -31,21 +39,43 @@ public static partial class QueueProblems
             queue => $"to see them: raftmq peek {queue} --state parked; to try again: raftmq queue redrive {queue}"),
         new(
             "no-consumer", host => host.Unread, "have many messages that nobody receives", "ready",
-            messages => $"has {Plural.Of(messages, "ready message")}, and nobody has received one for over a minute",
+            messages => $"has {Plural.Of(messages, "waiting message")}, and nobody has received one for over a minute",
             queue => $"start a consumer; for details: raftmq queue explain {queue}"),
         new(
             "stalled-consumer", host => host.Stalled, "have consumers that settle no messages", "held",
             messages => $"has {Plural.Of(messages, "message")} held by consumers that have settled none for over five minutes",
             queue => "check that they acknowledge and do not hang; raftmq connection close SESSION returns the messages; "
                 + $"to see the sessions: raftmq queue consumers {queue}"),
+        new(
+            "blocked-group", host => host.Blocked, "have messages that have waited for their group for five minutes", "blocked",
+            messages => $"has {Plural.Of(messages, "blocked message")}, and the first has waited for over five minutes",
+            queue => $"to see the groups: raftmq queue explain {queue}"),
+        new(
+            "no-retention", host => host.Unlimited, "are growing streams without retention", "bytes",
+            messages => $"is a growing stream with {Plural.Of(messages, "message")} and no retention", RetentionAdvice),
+        new(
+            "reader-overtaken", host => host.Overtaken, "are streams whose readers have missed messages", Sort: null,
+            messages => $"has removed {Plural.Of(messages, "message")} before a reader had read them",
+            queue => $"read faster, or raise the retention; for details: raftmq queue explain {queue}"),
     ];
 
     /// <summary>Records the problems of one queue. Runs on the replica's thread, for every queue.</summary>
     internal static void Check(HostSurvey host, QueueName name, in MessageCounts counts, QueueEngine queues, long idleMs)
     {
+        if (counts.InStreams > 0)
+        {
+            CheckStream(host, name, counts, queues, queues.LastTimeMs + idleMs);
+            return;
+        }
+
+        if (counts.Blocked > 0)
+        {
+            CheckGroups(host, name, counts, queues, queues.LastTimeMs + idleMs);
+        }
+
         if (counts.FullQueues > 0)
         {
-            host.Full.Add(name, counts.Ready + counts.Delayed);
+            host.Full.Add(name, counts.Ready + counts.Delayed + counts.Blocked);
         }
 
         if (counts.Parked > 0)
@@ -53,9 +83,10 @@ public static partial class QueueProblems
             host.Parked.Add(name, counts.Parked);
         }
 
-        if (counts is { Ready: >= UnreadMessages, Consumers: 0, Held: 0 } && queues.UnusedMsOf(name) + idleMs >= UnreadMs)
+        if (counts is { Ready: > 0, Depth.Ready: >= UnreadMessages, Consumers: 0, Held: 0 }
+            && queues.UnusedMsOf(name) + idleMs >= UnreadMs)
         {
-            host.Unread.Add(name, counts.Ready);
+            host.Unread.Add(name, counts.Depth.Ready);
         }
     }
 
@@ -67,12 +98,12 @@ public static partial class QueueProblems
     {
         foreach (Kind kind in _kinds)
         {
-            IEnumerable<(VirtualHostInfo Host, QueueName Name, long Messages)> worst = hosts
-                .SelectMany(host => kind.Queues(host).Kept.Select(queue => (host.Host, queue.Name, queue.Messages)))
-                .OrderByDescending(queue => queue.Messages).Take(WorstQueues.MaxKept);
-            foreach ((VirtualHostInfo host, QueueName name, long messages) in worst)
+            IEnumerable<(VirtualHostInfo Host, AffectedQueue Queue)> worst = hosts
+                .SelectMany(host => kind.Queues(host).Kept.Select(queue => (host.Host, Queue: queue)))
+                .OrderByDescending(each => each.Queue.Messages).Take(WorstQueues.MaxKept);
+            foreach ((VirtualHostInfo host, AffectedQueue queue) in worst)
             {
-                yield return Describe(kind, host, name.ToString(), messages);
+                yield return Describe(kind, host, queue);
             }
 
             int all = hosts.Sum(host => kind.Queues(host).Count);
@@ -80,17 +111,52 @@ public static partial class QueueProblems
             {
                 yield return new OverviewProblem(
                     Warning, kind.Code, $"in all, {all:N0} queues {kind.OfMany}",
-                    $"to see them, sort the list of queues by {kind.Sort}");
+                    kind.Sort is null ? "begin with those that are named"
+                        : $"to see them, sort the list of queues by {kind.Sort}");
             }
         }
     }
 
-    private static OverviewProblem Describe(Kind kind, VirtualHostInfo host, string queue, long messages)
+    /// <summary>
+    /// Examines only the group of the first blocked message, which needs no scan. A backlog is no problem of groups while all
+    /// consumers have work, unless a message keeps failing. HTTP workers do not subscribe, so they may always be idle.
+    /// </summary>
+    private static void CheckGroups(HostSurvey host, QueueName name, in MessageCounts counts, QueueEngine queues, long nowMs)
     {
-        string hostName = host.Name.ToString();
+        if (nowMs - queues.Messages(name, MessageState.Blocked).First().Message.PublishedMs < StalledMs)
+        {
+            return;
+        }
+
+        StoredMessage active = queues.Messages(name, MessageState.Blocking).First();
+        bool hasIdleWorkers = counts.Ready == 0 && (counts.Consumers == 0 || counts.Consumers > counts.Held);
+        if (hasIdleWorkers || active.Message.Failures > 1 || active.Holder == Holder.Retried)
+        {
+            host.Blocked.Add(name, counts.Blocked, BlockingMessage.Of(queues, active, counts.Consumers));
+        }
+    }
+
+    private static void CheckStream(HostSurvey host, QueueName name, in MessageCounts counts, QueueEngine queues, long nowMs)
+    {
+        if (counts is { InStreams: >= UnlimitedMessages } or { Bytes: >= UnlimitedBytes }
+            && queues.FindStream(name) is { } stream
+            && queues.SettingsOf(stream.Id) is { TimeToLiveMs: null, MaxBytes: null, MaxMessages: null }
+            && stream.OffsetAt(nowMs - GrowingMs) < stream.NextOffset)
+        {
+            host.Unlimited.Add(name, counts.InStreams);
+        }
+    }
+
+    private static string RetentionAdvice(string queue) =>
+        $"limit it before it fills the cluster: raftmq queue set {queue} --max-bytes N, or --time-to-live-ms N";
+
+    private static OverviewProblem Describe(Kind kind, VirtualHostInfo host, AffectedQueue affected)
+    {
+        (string hostName, string queue) = (host.Name.ToString(), affected.Name.ToString());
+        string cause = affected.Cause is { } message ? $": message {message.Id} of its group {message.Why}" : "";
         (string place, string option) = host.Id == 0 ? ("", "") : ($" in {hostName}", $" --vhost {Quoted(hostName)}");
         return new OverviewProblem(
-            Warning, kind.Code, $"{queue}{place} {kind.Text(messages)}", kind.Advice(Quoted(queue) + option),
+            Warning, kind.Code, $"{queue}{place} {kind.Text(affected.Messages)}{cause}", kind.Advice(Quoted(queue) + option),
             Vhost: hostName, Queue: queue);
     }
 
@@ -103,6 +169,6 @@ public static partial class QueueProblems
             ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     private sealed record Kind(
-        string Code, Func<HostSurvey, WorstQueues> Queues, string OfMany, string Sort, Func<long, string> Text,
+        string Code, Func<HostSurvey, WorstQueues> Queues, string OfMany, string? Sort, Func<long, string> Text,
         Func<string, string> Advice);
 }

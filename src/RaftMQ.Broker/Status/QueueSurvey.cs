@@ -1,4 +1,5 @@
 using RaftMQ.Broker.History;
+using RaftMQ.Broker.Streams;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
@@ -17,11 +18,12 @@ internal sealed record QueueSurvey(
     private const int MaxBusiest = 5;
 
     /// <summary>
-    /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem.
+    /// Surveys all queues. Reads each queue and consumer once, and allocates memory only for queues that have a problem or
+    /// blocked messages.
     /// </summary>
     /// <param name="logTimeMs">The current time on the clock of the log, if known. It is needed because the engine's clock stands
     /// still while the cluster is idle.</param>
-    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs, Sampler history)
+    public static QueueSurvey Of(QueueEngine queues, long? logTimeMs, Sampler history, StreamGaps gaps)
     {
         long idleMs = Math.Max(0, logTimeMs - queues.LastTimeMs ?? 0);
         var hosts = queues.VirtualHosts().ToDictionary(
@@ -37,6 +39,14 @@ internal sealed record QueueSurvey(
         foreach ((QueueName name, long held) in queues.StalledSince(queues.LastTimeMs + idleMs - QueueProblems.StalledMs))
         {
             hosts[name.VirtualHost].Stalled.Add(name, held);
+        }
+
+        foreach ((uint stream, long skipped) in gaps.Recent())
+        {
+            if (queues.NameOf(stream) is { } name)
+            {
+                hosts[name.VirtualHost].Overtaken.Add(name, skipped);
+            }
         }
 
         return new QueueSurvey(hosts, queues.CountsOfDeleted, LimitUse.OfCluster(queues), history.View());
@@ -67,7 +77,8 @@ internal sealed record QueueSurvey(
         ];
         return all.Take(MaxBusiest).Union(all.OrderByDescending(MessagesOf).Take(MaxBusiest));
 
-        static long MessagesOf(OverviewVhost row) => row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Parked;
+        static long MessagesOf(OverviewVhost row) =>
+            row.Totals.Ready + row.Totals.Held + row.Totals.Delayed + row.Totals.Blocked + row.Totals.Parked;
     }
 }
 
@@ -76,7 +87,7 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 {
     public VirtualHostInfo Host => host;
 
-    public HostStatistics Statistics => statistics with { Messages = new(Counts.Ready, Counts.Held, Counts.Parked) };
+    public HostStatistics Statistics => statistics with { Messages = Counts.Depth };
 
     /// <inheritdoc cref="DiskShare.UsedBy"/>
     public long DiskBytes => diskBytes;
@@ -92,6 +103,15 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     /// <summary>Queues whose consumers hold messages and settle none.</summary>
     public WorstQueues Stalled { get; } = new();
+
+    /// <summary>Queues in which a group has waited for a long time.</summary>
+    public WorstQueues Blocked { get; } = new();
+
+    /// <summary>Streams that grow and have no retention.</summary>
+    public WorstQueues Unlimited { get; } = new();
+
+    /// <summary>Streams that have removed messages before a reader of this node had read them.</summary>
+    public WorstQueues Overtaken { get; } = new();
 }
 
 /// <summary>Counts the queues that have one kind of problem, and keeps the queues with the most messages.</summary>
@@ -102,9 +122,9 @@ internal sealed class WorstQueues
     public int Count { get; private set; }
 
     /// <summary>The queues with the most messages, in descending order.</summary>
-    public List<(QueueName Name, long Messages)> Kept { get; } = [];
+    public List<AffectedQueue> Kept { get; } = [];
 
-    public void Add(QueueName name, long messages)
+    public void Add(QueueName name, long messages, BlockingMessage? cause = null)
     {
         Count++;
         int place = Kept.Count;
@@ -113,7 +133,7 @@ internal sealed class WorstQueues
             place--;
         }
 
-        Kept.Insert(place, (name, messages));
+        Kept.Insert(place, new AffectedQueue(name, messages, cause));
         if (Kept.Count > MaxKept)
         {
             Kept.RemoveAt(MaxKept);
@@ -121,11 +141,14 @@ internal sealed class WorstQueues
     }
 }
 
+/// <summary>A queue that has a problem, and the number of affected messages.</summary>
+internal readonly record struct AffectedQueue(QueueName Name, long Messages, BlockingMessage? Cause);
+
 /// <summary>Message counts, and their trend.</summary>
 internal sealed record Reading(MessageCounts Counts, Trend Trend)
 {
     public OverviewTotals Totals => new(
-        Counts.Queues, Counts.Consumers, Counts.Ready, Counts.Held, Counts.Delayed, Counts.Parked, Counts.Bytes,
+        Counts.Queues, Counts.Consumers, Counts.Ready, Counts.Held, Counts.Delayed, Counts.Blocked, Counts.Parked, Counts.Bytes,
         Counts.Counters.Published, Counts.Delivered, Counts.Counters.Accepted, Counts.Counters.Expired, Counts.Counters.Dropped,
         Counts.Counters.Moved);
 

@@ -93,6 +93,9 @@ public sealed record PeekedMessageResponse : MessageResponse
     /// <summary>The group of the message, in a queue with groups.</summary>
     public string? Group { get; init; }
 
+    /// <summary>With state=blocking: why the message still blocks its group, in words for people.</summary>
+    public string? Why { get; init; }
+
     /// <summary>The offset of the message, in a stream.</summary>
     public long? Offset { get; init; }
 

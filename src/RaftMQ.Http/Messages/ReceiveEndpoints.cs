@@ -69,7 +69,7 @@ internal static class ReceiveEndpoints
 
     private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes)
     {
-        (ReceivedMessage message, StoredMessage stored, Utf8Text? group) = peeked;
+        (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why) = peeked;
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
         return new MessageJson(message, shown, writer =>
@@ -78,6 +78,11 @@ internal static class ReceiveEndpoints
             if (group is not null)
             {
                 writer.WriteString("group", $"{group}");
+            }
+
+            if (why is not null)
+            {
+                writer.WriteString("why", why);
             }
 
             if (stored.UntilMs is > 0 and < long.MaxValue)

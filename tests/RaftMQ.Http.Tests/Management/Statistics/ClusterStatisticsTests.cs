@@ -222,6 +222,17 @@ public sealed class ClusterStatisticsTests : IAsyncLifetime
         (await SumsAsync("/metrics/detailed?family=queue_coarse_metrics&vhost=%2F", "detailed_queue_messages{")).ShouldBe([7]);
     }
 
+    [Fact]
+    public async Task Gauges_and_totals_count_blocked_messages_as_ready()
+    {
+        await DeclareAsync("ordered", new() { ["x-max-per-group"] = 1, ["x-group-by-routing-key"] = true });
+        await PublishAsync("ordered", 3);
+        await _cluster.SampleAsync();
+
+        (await SumsAsync("/metrics", "queue_messages", "queue_messages_ready")).ShouldBe([3, 3]);
+        (await _cluster.GetAsync(Asked, "/api/overview")).Show("queue_totals.messages_ready").ShouldBe("3");
+    }
+
     /// <param name="series">Whole names without the prefix, or names that end with a brace for any labels.</param>
     private async Task<double[]> SumsAsync(string path, params string[] series)
     {
