@@ -51,6 +51,7 @@ internal static class CommandLine
         root.Add(TokenCommand.Build());
         root.Add(PublishCommand.Build());
         root.Add(ReceiveCommand.Build());
+        root.Add(ReadCommand.Build());
         root.Add(PeekCommand.Build());
         root.Add(MigrateCommand.Build());
         root.Add(InspectCommand.Build());

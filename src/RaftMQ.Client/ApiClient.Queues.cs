@@ -32,7 +32,7 @@ public sealed partial class ApiClient
     public Task<ApiReply<MessageCountResponse>> DeleteQueueAsync(string queue, CancellationToken cancellation) =>
         SendAsync<MessageCountResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}"), cancellation);
 
-    /// <summary>Removes the ready and the delayed messages, and optionally the parked messages.</summary>
+    /// <summary>Removes the ready, blocked and delayed messages, and optionally the parked messages.</summary>
     public Task<ApiReply<MessageCountResponse>> PurgeQueueAsync(string queue, bool parked, CancellationToken cancellation) =>
         SendAsync<MessageCountResponse>(
             new(HttpMethod.Post, $"queues/{Segment(queue)}/purge{(parked ? "?parked=true" : "")}") { Key = NewKey() },
@@ -103,17 +103,18 @@ public sealed partial class ApiClient
     /// <summary>
     /// Reads all pages of a list, and merges them into one reply. The reply contains the items, and no other field.
     /// </summary>
-    /// <param name="list">The path of the list, and its name in a response.</param>
+    /// <param name="route">The path of the list. Its last segment is the name of the list in a response.</param>
     /// <exception cref="CommandFailedException">A page cannot be read.</exception>
     private async Task<ApiReply<T>> ListAsync<T>(
-        string list, string? search, Func<T, string?> nextOf, CancellationToken cancellation)
+        string route, string? search, Func<T, string?> nextOf, CancellationToken cancellation, int pageSize = PageSize)
         where T : class
     {
+        string list = route.Split('/')[^1];
         var items = new JsonArray();
         string? after = null;
         do
         {
-            string path = $"{list}?limit={PageSize}{Parameter("search", search)}{Parameter("after", after)}";
+            string path = $"{route}?limit={pageSize}{Parameter("search", search)}{Parameter("after", after)}";
             ApiReply<T> page = await SendAsync<T>(new(HttpMethod.Get, path), cancellation);
             after = nextOf(page.Value);
             foreach (JsonElement item in page.Items(list))

@@ -14,6 +14,9 @@ public static partial class ErrorText
     /// </summary>
     private static readonly (string Request, string Command)[] Commands =
     [
+        ("POST /v1/queues/{queue}/read", "raftmq read {queue}"),
+        (", raftmq read or basic.consume", ""),
+        ("GET /v1/queues/{queue}/offsets", "raftmq queue offsets list {queue}"),
         ("PUT /v1/queues/", "raftmq queue create "),
         ("PATCH /v1/queues/", "raftmq queue set "),
         ("PUT /v1/exchanges/", "raftmq exchange create "),
@@ -36,12 +39,14 @@ public static partial class ErrorText
 
         foreach ((string request, string command) in Commands)
         {
-            text = text.Replace(request, command, StringComparison.Ordinal);
+            text = text.Replace(WithQueue(request), WithQueue(command), StringComparison.Ordinal);
         }
 
         text = VirtualHost().Replace(text, match => $" --vhost {Uri.UnescapeDataString(match.Groups[1].Value)}");
         return text.Length == 0 ? null
             : new string([.. text.Take(MaxCharacters).Where(character => !char.IsControl(character))]);
+
+        string WithQueue(string template) => template.Replace("{queue}", problem?.Queue, StringComparison.Ordinal);
     }
 
     private static string PartOf(string text)

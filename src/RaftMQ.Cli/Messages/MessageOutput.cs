@@ -11,6 +11,9 @@ namespace RaftMQ.Cli.Messages;
 /// <param name="isJson">Whether each line is the message as JSON, and not only its body.</param>
 internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
 {
+    /// <summary>EPIPE: the next program of the pipeline has closed its input (errno(3)).</summary>
+    public const int BrokenPipe = 32;
+
     /// <summary>Creates the writer for the standard output of this process.</summary>
     /// <remarks>
     /// A pipe is written through a file stream, because the console's stream ignores a closed pipe and messages would be lost. A
@@ -26,7 +29,7 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     /// <summary>Writes a message as a line.</summary>
     /// <param name="json">The same message as the node has sent it.</param>
     /// <exception cref="IOException">The output is closed or full.</exception>
-    public void Write(ReceivedMessageResponse message, JsonElement json)
+    public void Write(MessageResponse message, JsonElement json)
     {
         byte[] text = isJson ? Encoding.UTF8.GetBytes(json.GetRawText())
             : message.BodyBase64 is { } base64 ? Convert.FromBase64String(base64)

@@ -23,8 +23,8 @@ internal static class PeekCommand
         Argument<string> queue = ApiCommand.Queue();
         var state = new Option<string>("--state")
         {
-            Description = "Which messages.",
-            HelpName = "ready|held|delayed|parked",
+            Description = "Which messages. Blocked messages wait for the blocking messages of their groups.",
+            HelpName = "ready|held|delayed|blocked|blocking|parked",
             DefaultValueFactory = _ => "ready",
         };
         Option<int?> most = SharedOptions.Number("--max", "The maximum number of messages. [default: 10]", "N", 100);
@@ -50,14 +50,25 @@ internal static class PeekCommand
         });
     }
 
-    private static Table TableOf(IEnumerable<PeekedMessageResponse> messages)
+    /// <summary>Returns a table with the columns for which at least one message has a value.</summary>
+    private static Table TableOf(IReadOnlyList<PeekedMessageResponse> messages)
     {
-        var table = new Table("id", "published", "until", "failures", "body");
+        (string Title, Func<PeekedMessageResponse, string?> Cell)[] columns =
+        [
+            ("id", message => message.Id),
+            ("published", message => TimeText.Of(message.PublishedMs)),
+            ("until", message => message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
+            ("failures", message => $"{message.Failures}"),
+            ("offset", message => message.Offset is { } offset ? $"{offset}" : null),
+            ("group", message => message.Group),
+            ("state", message => message.Why is null ? null : message.State),
+            ("body", message => message.Body ?? message.BodyBase64),
+        ];
+        columns = Array.FindAll(columns, column => messages.Any(message => column.Cell(message) is not null));
+        var table = new Table([.. columns.Select(column => column.Title)]);
         foreach (PeekedMessageResponse message in messages)
         {
-            table.Add(
-                message.Id, TimeText.Of(message.PublishedMs), message.UntilMs is { } until ? TimeText.Of(until) : Field.None,
-                $"{message.Failures}", message.Body ?? message.BodyBase64!);
+            table.Add(columns.Select(column => column.Cell(message) ?? Field.None));
         }
 
         return table;

@@ -8,9 +8,6 @@ namespace RaftMQ.Cli.Messages;
 /// <summary><c>raftmq receive</c>: writes messages to standard output, and accepts them.</summary>
 internal static class ReceiveCommand
 {
-    /// <summary>EPIPE: the next program of the pipeline has closed its input (errno(3)).</summary>
-    private const int BrokenPipe = 32;
-
     public static Command Build()
     {
         Argument<string> queue = ApiCommand.Queue();
@@ -40,7 +37,7 @@ internal static class ReceiveCommand
             {
                 await receiver.ReceiveAsync(call.Get(most) ?? (receiver.Waits ? long.MaxValue : 1), stop.Token);
             }
-            catch (IOException failure) when (failure.HResult != BrokenPipe)
+            catch (IOException failure) when (failure.HResult != MessageOutput.BrokenPipe)
             {
                 throw new CommandFailedException(
                     ExitCode.DiskFailed,

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker.Status;
+using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
 
@@ -12,6 +13,7 @@ namespace RaftMQ.Cli.Queues;
 internal static class ExplainCommand
 {
     private const int MaxPeeked = 100;
+    private const int MaxGroups = 5;
 
     public static Command Build()
     {
@@ -27,7 +29,9 @@ internal static class ExplainCommand
                 ["queue"] = name,
                 ["findings"] = new JsonArray([.. findings.Select(finding => JsonValue.Create(finding))]),
             };
-            call.Print(json, string.Join('\n', findings));
+
+            // Clients choose the names of groups and readers.
+            call.Print(json, string.Join('\n', findings.Select(Table.Printable)));
         });
     }
 
@@ -50,6 +54,8 @@ internal static class ExplainCommand
                 : [.. (await call.Api.ListQueueBindingsAsync(queue, call.Cancellation)).Value.Bindings],
             FirstReturn = info.Held == 0 ? null : await FirstDeadlineAsync(call, queue, "held"),
             FirstReady = info.Delayed == 0 ? null : await FirstDeadlineAsync(call, queue, "delayed"),
+            Blocking = info.Blocked == 0 ? []
+                : (await call.Api.PeekAsync(queue, "blocking", MaxGroups, maxBodyBytes: 0, call.Cancellation)).Value.Messages,
             Policy = info.Policy is { } policy ? Found(await call.Api.GetPolicyAsync(policy, call.Cancellation)) : null,
             DeadLetterQueue = deadLetters is null ? null : Found(await call.Api.GetQueueAsync(deadLetters, call.Cancellation)),
             HasDeadLetterExchange = exchange is not null

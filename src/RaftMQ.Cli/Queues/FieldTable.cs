@@ -10,7 +10,7 @@ namespace RaftMQ.Cli.Queues;
 /// </summary>
 internal static class FieldTable
 {
-    /// <summary>The settings of a queue or a policy.</summary>
+    /// <summary>The settings of a new queue.</summary>
     public static Field[] QueueSettings() =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
@@ -25,6 +25,9 @@ internal static class FieldTable
             "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
             mayBeNone: true),
     ];
+
+    /// <summary>The settings that a policy or a later change may have.</summary>
+    public static Field[] ChangeableQueueSettings() => [.. QueueSettings().Where(field => field.Name != "stream")];
 
     /// <summary>The settings of an exchange.</summary>
     public static Field[] ExchangeSettings() =>
@@ -41,6 +44,7 @@ internal static class FieldTable
         Field.Number("priority", "Messages with a higher priority are received first."),
         Field.Number("delayMs", "How long nobody can receive it."),
         Field.Number("timeToLiveMs", "Remove it after this time."),
+        Field.Text("group", "Its group, in a queue with --max-per-group.", "NAME"),
         Field.Text("deduplicationId", "Store only one message with this id.", "ID"),
         Field.Text("contentType", "Its media type.", "TYPE"),
         Field.Text("messageId", "An id for the consumer.", "ID"),

@@ -25,7 +25,7 @@ internal static class PolicyCommand
             Field.Text("pattern", "Names of the queues, with * for any text.", "PATTERN"),
             Field.Number("priority", "If several policies match a queue, the highest priority wins."),
         ];
-        Field[] settings = FieldTable.QueueSettings();
+        Field[] settings = FieldTable.ChangeableQueueSettings();
         match[0].Option.Required = true;
         var command = new CommandWithExample(
             "set", "Create or replace a policy.", "raftmq policy set limits --pattern 'orders.*' --max-messages 100000")

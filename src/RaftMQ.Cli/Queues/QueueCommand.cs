@@ -4,6 +4,7 @@ using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -22,6 +23,7 @@ internal static class QueueCommand
         Redrive(),
         ExplainCommand.Build(),
         Consumers(),
+        OffsetsCommand.Build(),
     };
 
     private static Command Create()
@@ -49,8 +51,11 @@ internal static class QueueCommand
         };
         return command.Runs(async call =>
         {
-            ApiReply reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
-            call.Print(reply, Rows.Of(reply, "queues", "queue", "ready", "held", "delayed", "parked", "consumers"), "no queues");
+            ApiReply<QueueListResponse> reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
+            string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "firstOffset", "nextOffset"]
+                : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
+            Table table = Rows.Of(reply, "queues", ["queue", "ready", "held", "delayed", "parked", "consumers", .. more]);
+            call.Print(reply, table, "no queues");
         });
     }
 
@@ -63,8 +68,18 @@ internal static class QueueCommand
         };
         return command.Runs(async call =>
         {
-            ApiReply reply = await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation);
-            call.Print(reply, Rows.Of(reply), "");
+            ApiReply<QueueResponse> reply = await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation);
+
+            // The other settings have no effect on a stream.
+            IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : FieldTable.ChangeableQueueSettings()
+                .Select(field => field.Name).Except(SettingTable.Rows.Where(row => row.IsOfStreams).Select(row => row.Name));
+            Table table = Rows.Without(reply, ["offsets", .. hidden]);
+            foreach (OffsetResponse reader in reply.Value.Offsets ?? [])
+            {
+                table.Add($"reader {reader.Reader}", $"offset {reader.Offset}, lag {reader.Lag}");
+            }
+
+            call.Print(reply, table, "");
         });
     }
 
@@ -84,7 +99,7 @@ internal static class QueueCommand
     private static Command Set()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = FieldTable.QueueSettings();
+        Field[] settings = FieldTable.ChangeableQueueSettings();
         var command = new CommandWithExample(
             "set", "Change settings of a queue. The others stay as they are.", "raftmq queue set jobs --max-messages 100000")
         {
@@ -135,7 +150,7 @@ internal static class QueueCommand
             if (!call.Get(yes))
             {
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
-                long messages = counts.Ready + counts.Held + counts.Delayed + counts.Parked;
+                long messages = counts.Ready + counts.Held + counts.Delayed + counts.Blocked + counts.Parked;
                 Confirmation.OfProcess().Require(
                     $"the queue {call.Get(queue)} and its {Plural.Of(messages, "message")} will be deleted");
             }
@@ -151,13 +166,13 @@ internal static class QueueCommand
         Option<bool> yes = Confirmation.Yes();
         var parked = new Option<bool>("--parked") { Description = "Remove the parked messages, too." };
         var command = new CommandWithExample(
-            "purge", "Remove the ready and delayed messages of a queue.", "raftmq queue purge jobs --yes") { queue, parked, yes };
+            "purge", "Remove the ready, blocked and delayed messages.", "raftmq queue purge jobs --yes") { queue, parked, yes };
         return command.Runs(async call =>
         {
             if (!call.Get(yes))
             {
                 QueueResponse counts = (await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation)).Value;
-                long messages = counts.Ready + counts.Delayed + (call.Get(parked) ? counts.Parked : 0);
+                long messages = counts.Ready + counts.Delayed + counts.Blocked + (call.Get(parked) ? counts.Parked : 0);
                 Confirmation.OfProcess().Require(
                     $"{Plural.Of(messages, "message")} of the queue {call.Get(queue)} will be removed");
             }

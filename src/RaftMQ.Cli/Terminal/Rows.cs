@@ -21,20 +21,23 @@ internal static class Rows
     }
 
     /// <summary>Returns a table with a row for each field of a response, including the fields of nested objects.</summary>
-    public static Table Of(ApiReply reply)
+    public static Table Of(ApiReply reply) => Without(reply, []);
+
+    /// <summary>Like <see cref="Of(ApiReply)"/>, but without some fields.</summary>
+    public static Table Without(ApiReply reply, string[] hidden)
     {
         var table = new Table();
-        AddTo(table, reply.Required());
+        AddTo(table, reply.Required(), hidden);
         return table;
     }
 
-    private static void AddTo(Table table, JsonElement item)
+    private static void AddTo(Table table, JsonElement item, string[] hidden)
     {
-        foreach (JsonProperty property in item.EnumerateObject())
+        foreach (JsonProperty property in item.EnumerateObject().Where(each => !hidden.Contains(each.Name)))
         {
             if (property.Value.ValueKind == JsonValueKind.Object)
             {
-                AddTo(table, property.Value);
+                AddTo(table, property.Value, hidden);
             }
             else
             {

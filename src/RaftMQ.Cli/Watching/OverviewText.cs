@@ -62,10 +62,10 @@ internal static class OverviewText
             return $"node {overview.Node} cannot read its queues at the moment";
         }
 
-        var counts = new Table("queues", "consumers", "ready", "held", "delayed", "parked", "size");
+        var counts = new Table("queues", "consumers", "ready", "held", "delayed", "blocked", "parked", "size");
         counts.Add(
             Number(totals.Queues), Number(totals.Consumers), Number(totals.Ready), Number(totals.Held), Number(totals.Delayed),
-            Number(totals.Parked), Size(totals.Bytes));
+            Number(totals.Blocked), Number(totals.Parked), Size(totals.Bytes));
         string rates = overview.Stale ? $"these numbers may be old: node {overview.Node} has no leader, or is behind"
             : $"per second: {Number(overview.Rates?.Published)} published, {Number(overview.Rates?.Delivered)} delivered, "
                 + $"{Number(overview.Rates?.Accepted)} accepted";
@@ -74,12 +74,12 @@ internal static class OverviewText
 
     private static string Vhosts(IReadOnlyList<OverviewVhost> hosts)
     {
-        var table = new Table("vhost", "published/s", "delivered/s", "ready", "held", "size");
+        var table = new Table("vhost", "published/s", "delivered/s", "ready", "held", "blocked", "size");
         foreach ((string name, OverviewTotals totals, OverviewRates? rates) in hosts)
         {
             table.Add(
                 name, Number(rates?.Published), Number(rates?.Delivered), Number(totals.Ready), Number(totals.Held),
-                Size(totals.Bytes));
+                Number(totals.Blocked), Size(totals.Bytes));
         }
 
         // A single virtual host would only repeat the totals.

@@ -14,7 +14,8 @@ public sealed class TopCommandTests
          "nodes":[{"node":1,"role":"leader","suffrage":"voter","client":"a:1","peer":"a:2","term":3,"lagEntries":0,
                    "diskBytes":2097152,"diskFreeBytes":3221225472,"processBytes":94371840,"connections":4},
                   {"node":2,"role":"unreachable","suffrage":"learner","client":"b:1","peer":"b:2","lagEntries":1200}],
-         "totals":{"queues":3,"consumers":1,"ready":10000,"held":1,"delayed":0,"parked":2,"bytes":2048},"rates":RATES,
+         "totals":{"queues":3,"consumers":1,"ready":10000,"held":1,"delayed":0,"blocked":7,"parked":2,"bytes":2048},
+         "rates":RATES,
          "vhosts":[{"vhost":"sh\u001bop","totals":{"ready":1000,"held":1,"bytes":200},"rates":{"published":1200.4}},
                    {"vhost":"/","totals":{"ready":9000,"bytes":1848},"rates":null}]}
         """;
@@ -36,13 +37,13 @@ public sealed class TopCommandTests
             1     leader                 3     0      2 MiB  3.0 GiB  90 MiB    4
             2     unreachable (learner)  -     1,200  -      -        -         -
 
-            queues  consumers  ready   held  delayed  parked  size
-            3       1          10,000  1     0        2       2 KiB
+            queues  consumers  ready   held  delayed  blocked  parked  size
+            3       1          10,000  1     0        7        2       2 KiB
             per second: 1,200 published, 0 delivered, 7 accepted
 
-            vhost       published/s  delivered/s  ready  held  size
-            sh\u001Bop  1,200        0            1,000  1     200 B
-            /           -            -            9,000  0     2 KiB
+            vhost       published/s  delivered/s  ready  held  blocked  size
+            sh\u001Bop  1,200        0            1,000  1     0        200 B
+            /           -            -            9,000  0     0        2 KiB
 
             """, ""));
     }

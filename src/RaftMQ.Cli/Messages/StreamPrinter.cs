@@ -1,0 +1,75 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftMQ.Broker;
+using RaftMQ.Client;
+using RaftMQ.Contracts;
+
+namespace RaftMQ.Cli.Messages;
+
+/// <summary>
+/// Reads a stream and writes its messages. The offset of a named reader is stored only after the messages were written. So a
+/// message may be written twice after a crash, but none is missed.
+/// </summary>
+/// <param name="follows">Whether to wait for more messages at the end of the stream.</param>
+internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput output, bool follows)
+{
+    private const int MaxAtATime = 1_000;
+
+    /// <summary>A long poll is short, because its duration counts towards <see cref="ApiClient.MaxRetrySeconds"/>.</summary>
+    private const int WaitMs = 5_000;
+
+    private long? _storedOffset;
+
+    /// <param name="start">
+    /// The first request. It must not wait: a retry of "next" would miss the messages that came during the first attempt.
+    /// </param>
+    /// <param name="max">The maximum number of messages to write.</param>
+    /// <exception cref="IOException">A message could not be written.</exception>
+    public async Task PrintAsync(ReadStreamRequest start, long max, CancellationToken stop)
+    {
+        // The end is fixed first. Otherwise a fast publisher would keep the command running.
+        long end = (follows ? null : (await api.GetQueueAsync(queue, stop)).Value.NextOffset) ?? long.MaxValue;
+        ReadStreamRequest request = start;
+        for (long left = max; left > 0;)
+        {
+            ApiReply<ReadStreamResponse> reply =
+                await api.ReadStreamAsync(queue, request with { MaxMessages = (int)Math.Min(left, MaxAtATime) }, stop);
+            await WriteAsync(reply, start.Reader, stop);
+            left = Math.Min(left - reply.Value.Messages.Count, end - reply.Value.Next);
+            request = new ReadStreamRequest(JsonValue.Create(reply.Value.Next), WaitMs: follows ? WaitMs : 0);
+            if (!follows && reply.Value.Messages.Count == 0)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task WriteAsync(ApiReply<ReadStreamResponse> reply, string? reader, CancellationToken stop)
+    {
+        ReadStreamResponse page = reply.Value;
+        long next = page.Next - page.Messages.Count;
+        if (page.Skipped > 0)
+        {
+            await Console.Error.WriteLineAsync(
+                $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; continuing at offset {next}");
+        }
+
+        try
+        {
+            foreach ((StreamMessageResponse message, JsonElement json) in page.Messages.Zip(reply.Items("messages")))
+            {
+                stop.ThrowIfCancellationRequested();
+                output.Write(message, json);
+                next++;
+            }
+        }
+        finally
+        {
+            if (reader is not null && next != _storedOffset)
+            {
+                (await api.StoreOffsetAsync(queue, reader, next, CancellationToken.None)).Required();
+                _storedOffset = next;
+            }
+        }
+    }
+}
