@@ -71,6 +71,7 @@ internal static class Frames
         {
             0 or Holder.Isolated => "ready",
             Holder.Delayed or Holder.DeadLetter or Holder.Retried => "delayed",
+            Holder.Blocked => "blocked",
             Holder.Parked => "parked",
             _ => "held",
         };

@@ -28,6 +28,7 @@ export function readHeaders(lines) {
 const MESSAGE_FIELDS = [
     { id: 'body', label: 'Body', kind: 'lines' },
     { ...headersField, isAdvanced: true },
+    { id: 'group', label: 'Group', isAdvanced: true },
     { id: 'contentType', label: 'Content type', isAdvanced: true },
     { id: 'priority', label: 'Priority', kind: 'number', isAdvanced: true },
     { id: 'delayMs', label: 'Delay (ms)', kind: 'number', isAdvanced: true },

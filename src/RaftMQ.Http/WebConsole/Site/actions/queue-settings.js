@@ -14,6 +14,7 @@ const LABELS = {
     expiresUnusedMs: 'Delete if unused for',
     autoDelete: 'Delete with its last consumer',
     deadLetterStrategy: 'Dead-letter strategy',
+    maxPerGroup: 'Limit per group',
     reject: 'Refuse new messages',
     'drop-oldest': 'Drop the oldest',
     'dead-letter-oldest': 'Dead-letter the oldest',
@@ -48,18 +49,27 @@ export const SETTINGS = [
 
 const DEAD_LETTERS = ['deadLetterQueue', 'deadLetterExchange', 'deadLetterRoutingKey'];
 
-/** The inputs, filled with the current settings if there are any. */
-export const settingFields = current => SETTINGS.map((setting, index) => ({
+const RETENTION = ['timeToLiveMs', 'maxBytes', 'maxMessages'];
+const OF_STREAMS = [...new Set([...RETENTION, ...Object.keys(SCHEMA).filter(id => 'streamDefault' in SCHEMA[id])])]
+    .map(id => ({ ...row(id), usual: SCHEMA[id].streamDefault }));
+
+/** The settings that can be changed. A stream has only a few, and `stream` itself is fixed. */
+export const settingsOf = ({ stream }) => (stream ? OF_STREAMS : SETTINGS.filter(({ id }) => id !== 'stream'));
+
+export const streamField = { ...row('stream'), isWide: true };
+
+/** The inputs, filled with the current settings. */
+export const settingFields = current => settingsOf(current).map((setting, index) => ({
     ...setting,
     label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
-    value: current?.[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
+    value: current[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
     placeholder: String(setting.usual ?? 'none'),
     isAdvanced: index >= 4,
 }));
 
 /** The settings that differ from the current ones. An empty input means the default. */
-export function changedSettings(values, current = {}) {
-    const changed = Object.fromEntries(SETTINGS
+export function changedSettings(values, current) {
+    const changed = Object.fromEntries(settingsOf(current)
         .map(({ id, usual }) => [id, values[id] ?? usual, id in current ? current[id] : usual])
         .filter(([, wanted, old]) => wanted !== old));
 

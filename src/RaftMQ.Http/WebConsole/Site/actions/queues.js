@@ -2,21 +2,23 @@ import { inHost, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link } from '../lib/route.js';
-import { changedSettings, lossOfChange, settingFields } from './queue-settings.js';
+import { changedSettings, lossOfChange, settingFields, streamField } from './queue-settings.js';
 
 const COUNTING = 'Counting the messages…';
 
-const messagesOf = ({ ready, held, delayed, parked }) => ready + held + delayed + parked;
+const messagesOf = ({ ready, held, delayed, blocked, parked }) => ready + held + delayed + blocked + parked;
+const newSettings = ({ stream, ...values }) => ({ ...(stream && { stream }), ...changedSettings(values, { stream }) });
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
 export const createQueue = () => ({
     title: 'Create a queue',
     verb: 'Create',
-    fields: [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, ...settingFields()],
+    fields: ({ stream }) =>
+        [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, streamField, ...settingFields({ stream })],
     takesKey: true,
     request: ({ name = 'NAME', ...values }) =>
-        ({ method: 'PUT', path: inHost(path`/v1/queues/${name}`), body: changedSettings(values) }),
-    command: ({ name = 'NAME', ...values }) => queueCommand('create', name, changedSettings(values)),
+        ({ method: 'PUT', path: inHost(path`/v1/queues/${name}`), body: newSettings(values) }),
+    command: ({ name = 'NAME', ...values }) => queueCommand('create', name, newSettings(values)),
     done({ queue, created }) {
         location.assign(link('queues', queue));
         return created ? `Created ${queue}.` : `${queue} exists already, with these settings.`;
@@ -40,8 +42,8 @@ export const purgeQueue = queue => ({
     title: `Purge ${queue}`,
     verb: 'Purge',
     reads: inHost(path`/v1/queues/${queue}`),
-    loss: (_, now) => (!now ? COUNTING : 'All ready and delayed messages will be lost: '
-        + `${count(now.ready + now.delayed, 'message')} now. Held and parked ones stay.`),
+    loss: (_, now) => (!now ? COUNTING : 'All ready, blocked and delayed messages will be lost: '
+        + `${count(now.ready + now.blocked + now.delayed, 'message')} now. Held and parked ones stay.`),
     name: queue,
     takesKey: true,
     request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/purge`) }),

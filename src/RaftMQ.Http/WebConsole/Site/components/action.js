@@ -6,7 +6,7 @@
 //   name          what the user must type to confirm a loss
 //   reads         a path. While the dialog is open it is read again and again, and `now` is the
 //                 answer. Without an answer the action cannot start
-//   fields        its inputs (fields.js)
+//   fields        its inputs (fields.js), or inputs => those that are shown; at first all
 //   request       (values, now) => the request (api.js). The curl line is made from it
 //   command       values => the line for raftmq, if there is one
 //   takesKey      whether the route accepts an Idempotency-Key
@@ -52,8 +52,10 @@ export function Actions({ vhost }) {
 }
 
 function Dialog({ action, vhost }) {
-    const { title, verb, text, reads, fields = [] } = action;
-    const [inputs, setInputs] = useState(() => ({ ...initialInputs(fields), confirmation: '' }));
+    const { title, verb, text, reads } = action;
+    const fieldsFor = typeof action.fields === 'function' ? action.fields : () => action.fields ?? [];
+    const [inputs, setInputs] = useState(() => ({ ...initialInputs(fieldsFor({})), confirmation: '' }));
+    const fields = fieldsFor(inputs);
     const values = valuesOf(fields, inputs);
     const { data: now, error: readError } = useResource(reads, { ignoresPause: true });
     const loss = typeof action.loss === 'function' ? action.loss(values, now) : action.loss;

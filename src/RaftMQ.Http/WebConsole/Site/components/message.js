@@ -9,7 +9,7 @@ const REASONS = {
     'queue-full': 'was pushed out by newer messages',
 };
 
-const PROPERTIES = ['exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
+const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
 /** A message as the API sends it. `maxFailures` is the setting of its queue. */
 export function Message({ message, maxFailures }) {
@@ -29,6 +29,8 @@ export function Message({ message, maxFailures }) {
                 ${message.bodyBytes != null && html`<${Badge}>start of ${bytes(message.bodyBytes)}<//>`}
             </p>
             ${state === 'parked' && html`<p class="reason">Parked: ${whyParked(failures, maxFailures)}.</p>`}
+            ${message.why && html`
+                <p class="reason">The group <strong>${message.group}</strong> waits: this message ${message.why}.</p>`}
             ${deaths.map(death => html`
                 <p class="reason">
                     Dead letter: it ${REASONS[death.reason] ?? death.reason} in <${QueueLink} name=${death.queue} />

@@ -8,6 +8,7 @@ export const STATES = [
     { id: 'held', title: 'Held', hint: 'A consumer has received them, and has not settled them yet.' },
     { id: 'delayed', title: 'Delayed', hint: 'They wait for a delay to end, also after a failure.' },
     { id: 'parked', title: 'Parked', hint: 'They have failed too often or were rejected. They wait for a redrive.' },
+    { id: 'blocked', title: 'Blocked', hint: 'They wait for other messages of their group.' },
 ];
 
 const RATES = [

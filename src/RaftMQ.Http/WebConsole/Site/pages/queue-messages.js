@@ -14,15 +14,29 @@ import { useStore } from '../lib/store.js';
 
 const FEW = 5;
 const MANY = 50;
+const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are read.' };
+
+/** The messages that blocked messages wait for, and why they are still there. */
+export function BlockingMessages({ name }) {
+    const resource = useResource(inHost(path`/v1/queues/${name}/messages`, { state: 'blocking', limit: FEW }));
+    return html`
+        <${Card} title="Blocking messages" hint="Blocked messages wait for them. At most ${FEW} groups are shown.">
+            <${Loaded} resource=${resource}>
+                ${({ messages }) => html`
+                    <ol class="messages">${messages.map(message => html`<li><${Message} message=${message} /></li>`)}</ol>`}
+            <//>
+        <//>`;
+}
 
 /** The oldest messages of a queue in one state. The route only reads. */
 export function QueueMessages({ queue }) {
     const { parameters } = useStore(route);
-    const state = STATES.find(({ id }) => id === parameters.state) ?? STATES[0];
+    const states = queue.settings.stream ? [STORED] : STATES;
+    const state = states.find(({ id }) => id === parameters.state) ?? states[0];
     const limit = parameters.more ? MANY : FEW;
     const request = { path: inHost(path`/v1/queues/${queue.queue}/messages`, { state: state.id, limit }) };
     const resource = useResource(request.path);
-    const hasDeadLetters = state.id === 'ready' && !resource.isPrevious
+    const hasDeadLetters = state.id === 'ready' && !queue.settings.stream && !resource.isPrevious
         && resource.data?.messages.some(message => message.deaths);
     const buttons = html`
         ${queue.parked > 0 && html`<${ActionButton} action=${() => redrive(queue)}>Redrive parked<//>`}
@@ -31,14 +45,15 @@ export function QueueMessages({ queue }) {
     return html`
         <${Card} title="Oldest messages" hint="Looking changes nothing." buttons=${buttons}>
             <div class="tabs" role="group" aria-label="State of the messages">
-                ${STATES.map(({ id, title }) => html`
+                ${states.map(({ id, title }) => html`
                     <button class="tab" aria-pressed=${id === state.id} onClick=${() => setParameters({ state: id })}>
                         ${title} <span class="faint">${number(queue[id])}</span>
                     </button>`)}
                 <span class="hint">${state.hint}</span>
             </div>
             <${Loaded} resource=${resource}>
-                ${({ messages }) => (messages.length === 0 ? html`<${Empty}>No message is ${state.id}.<//>` : html`
+                ${({ messages }) => (messages.length === 0
+                    ? html`<${Empty}>No message is ${state.title.toLowerCase()}.<//>` : html`
                     <ol class="messages">
                         ${messages.map(message => html`
                             <li><${Message} message=${message} maxFailures=${queue.settings.maxFailures} /></li>`)}

@@ -1,6 +1,6 @@
 import { bind } from '../actions/exchanges.js';
 import { publishToQueue, receiveOne } from '../actions/messages.js';
-import { SETTINGS } from '../actions/queue-settings.js';
+import { settingsOf } from '../actions/queue-settings.js';
 import { changeQueue, deleteQueue, purgeQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
@@ -16,7 +16,7 @@ import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
-import { QueueMessages } from './queue-messages.js';
+import { BlockingMessages, QueueMessages } from './queue-messages.js';
 
 export function QueuePage() {
     const { name, vhost } = useStore(route);
@@ -28,7 +28,7 @@ export function QueuePage() {
         <${Heading} title=${name}>
             ${resource.data && html`
                 <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
-                <${ActionButton} action=${() => receiveOne(name)}>Receive one<//>
+                ${!resource.data.settings.stream && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
                 <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
                 <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
         <//>
@@ -36,9 +36,27 @@ export function QueuePage() {
         <${Loaded} resource=${resource}>
             ${queue => html`
                 <${Traffic} points=${queueHistory} />
+                ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
+                ${queue.settings.stream && html`<${Stream} ...${queue} />`}
                 <${QueueMessages} queue=${queue} />
                 <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
                 <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>`}
+        <//>`;
+}
+
+const MAX_READERS = 100;
+
+function Stream({ firstOffset, nextOffset, offsets }) {
+    const missed = offset => offset < firstOffset && html` <${Badge} tone="warning">${number(firstOffset - offset)} missed<//>`;
+    const columns = [
+        { title: 'Reader', cell: ({ reader, offset }) => html`${reader}${missed(offset)}` },
+        { title: 'Offset', isNumber: true, cell: ({ offset }) => number(offset) },
+        { title: 'Lag', isNumber: true, cell: ({ lag }) => html`<${Count} value=${lag} />` },
+    ];
+    const more = offsets.length === MAX_READERS ? ` The first ${MAX_READERS} readers are shown.` : '';
+    return html`
+        <${Card} title="Stream" hint="First offset ${number(firstOffset)}, next offset ${number(nextOffset)}.${more}">
+            <${Table} rows=${offsets} rowKey=${row => row.reader} columns=${columns} empty="No reader has stored an offset." />
         <//>`;
 }
 
@@ -82,7 +100,7 @@ function QueueBindings({ name }) {
 }
 
 function Settings({ queue }) {
-    const shown = SETTINGS.filter(({ id, usual }, index) => index < 4 || queue.settings[id] !== usual);
+    const shown = settingsOf(queue.settings).filter(({ id, usual }, index) => index < 4 || queue.settings[id] !== usual);
     const settingText = ({ id, format = String }, value = queue.settings[id]) =>
         (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
     return html`

@@ -1,6 +1,6 @@
 import { createQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
-import { Count, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Badge, Count, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
 import { bytes } from '../lib/format.js';
@@ -11,10 +11,15 @@ const counted = (title, sort, tone) =>
     ({ title, sort, isNumber: true, cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />` });
 
 const COLUMNS = [
-    { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
+    {
+        title: 'Name',
+        sort: 'name',
+        cell: ({ queue, settings }) => html`<${QueueLink} name=${queue} />${settings.stream && html` <${Badge}>stream<//>`}`,
+    },
     counted('Ready', 'ready'),
     counted('Held', 'held'),
     counted('Delayed', 'delayed'),
+    counted('Blocked', 'blocked'),
     counted('Parked', 'parked', 'badge warning'),
     counted('Consumers', 'consumers'),
     {
