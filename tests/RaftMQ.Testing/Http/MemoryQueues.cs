@@ -63,7 +63,8 @@ internal sealed class MemoryQueues
     /// <summary>Executes a request. A receive from an empty queue writes no entry.</summary>
     public OperationResult Apply(in QueueRequest request)
     {
-        if (request.ReceivesFrom is { } queue && _engine.FindQueue(queue) is { } info && !_engine.CanReceiveFrom(queue))
+        if (request.ReceivesFrom is { } queue && _engine.FindQueue(queue) is { Settings.IsStream: false } info
+            && !_engine.CanReceiveFrom(queue))
         {
             return ResultOf(new RequestResult { Received = new(info.Id) });
         }
