@@ -14,7 +14,10 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     private static readonly string[] _ruleLists =
         ["policies", "raftmq_policies", "parameters", "permissions", "topic_permissions"];
     private static readonly string[] _ruleFields =
-        ["pattern", "apply-to", "priority", "definition", "value", "raftmq_native", "configure", "write", "read"];
+    [
+        "pattern", "apply-to", "priority", "definition", "value", "raftmq_native", "raftmq_definition", "configure", "write",
+        "read",
+    ];
 
     private readonly HashSet<string> _copied = [];
     private readonly HashSet<(string, string)> _native = [];

@@ -34,6 +34,9 @@ internal sealed class ListedQueue(JsonObject json)
 
     public long Delayed { get; } = Count(json["messages_delayed"]) ?? 0;
 
+    /// <summary>The part of <see cref="Ready"/> that waits for earlier messages of its groups.</summary>
+    public long Blocked { get; } = Count(json["messages_blocked"]) ?? 0;
+
     public long Parked { get; } = Count(json["messages_parked"]) ?? 0;
 
     public long Bytes { get; } = Count(json["message_bytes"]) ?? 0;

@@ -26,7 +26,7 @@ internal sealed class MigrateCommand
 
     private readonly Option<bool> _skip = new("--skip-unsupported")
     {
-        Description = "Leave out what RaftMQ does not have, such as shovels and streams, instead of refusing.",
+        Description = "Leave out what RaftMQ does not have, such as shovels, instead of refusing.",
     };
 
     private readonly Option<bool> _follow =

@@ -121,6 +121,9 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         }
 
         _current = [.. _moves.Values];
+        WarnOf(
+            queues.Where(queue => queue.IsStream),
+            "the messages and stored offsets of a stream are NOT moved; a new stream at the target begins empty, at offset 0");
     }
 
     private void WarnOf(ListedQueue[] queues)
@@ -303,7 +306,8 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         LeftMessages Left(string kind, long? count, string why) => new(queue.VirtualHost, queue.Name, kind, count, why);
         if (!queue.CanMove)
         {
-            return [queue.IsStream ? Left("stream", queue.Messages, "RaftMQ has no streams")
+            return [queue.IsStream
+                ? Left("stream", queue.Messages, "messages and stored offsets are not moved; let readers finish at the source")
                 : Left("exclusive", queue.Messages + queue.Delayed, "only the queue's own connection can read it")];
         }
 
@@ -326,6 +330,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         long? held = queue.Messages - queue.Parked - ready is { } rest ? Math.Max(rest, queue.Unacknowledged) : null;
         string? problem = _moves.GetValueOrDefault(queue.Key)?.Problem;
         string late = _context.Stop.IsCancellationRequested ? "the command was stopped; repeat it"
+            : ready <= queue.Blocked ? "an unacknowledged or delayed message blocks their group; repeat the command later"
             : "they have arrived meanwhile; repeat the command, or use --follow";
         return
         [

@@ -174,8 +174,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
 
         // A full queue would drop its oldest messages, or refuse a message and accept a later one.
+        long waiting = (long)state["ready"]! + (long)state["delayed"]! + ((long?)state["blocked"] ?? 0);
         _space = new Space(
-            Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - (long)state["ready"]! - (long)state["delayed"]!),
+            Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - waiting),
             ((long?)settings["maxBytes"] ?? long.MaxValue) - (long)state["bytes"]!);
         Deduplicates = (long?)settings["deduplicationWindowMs"] > 0;
         _expiry = (long?)settings["expiresUnusedMs"] is > 0 and long ms ? TimeSpan.FromMilliseconds(ms) : null;
@@ -248,7 +249,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
         // A consumer would delete an auto-delete queue when it ends.
         bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _space.IsUnlimited;
-        for (long taken = 0; target.Refusal is null; taken++)
+        for (long taken = 0; target.Refusal is null; taken += hasMore ? 1 : 0)
         {
             bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
                 && Stopwatch.GetElapsedTime(began) < maxTime;
@@ -267,8 +268,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             hasMore = message is not null;
             if (message is null)
             {
-                if (wasSubscribed && mayAsk && !queue.RefusesGet)
+                if ((wasSubscribed || target.InFlight > 0) && mayAsk && !queue.RefusesGet)
                 {
+                    // The next message of a group is blocked until the source has the acknowledgement of the earlier one.
+                    await SettleAsync(source, target, () => target.InFlight == 0);
                     continue;
                 }
 

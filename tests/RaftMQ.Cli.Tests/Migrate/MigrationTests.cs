@@ -201,6 +201,64 @@ public sealed class MigrationTests : IAsyncLifetime
         ((int?)(await _target.GetAsync("v1/queues/native"))?["settings"]?["maxFailures"]).ShouldBe(3);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_stream_is_created_and_the_report_says_that_its_messages_and_offsets_stay(bool isDryRun)
+    {
+        await _source.FillAsync("log", Numbers(3), new() { ["x-queue-type"] = "stream" });
+        await _source.SendAsync("PUT", "v1/queues/empty", """{"stream":true}""");
+
+        MigrationReport report = await RunAsync(new() { IsDryRun = isDryRun });
+
+        report.Warnings.ShouldHaveSingleItem()
+            .ShouldStartWith("queues 'empty', 'log': the messages and stored offsets of a stream are NOT moved");
+        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}").ShouldBe(["log 3 stream"]);
+        (report.SourceIsEmpty, await _source.CountAsync("log", "ready")).ShouldBe((false, 3));
+        (await _target.CountAsync("log", "nextOffset")).ShouldBe(isDryRun ? null : 0);
+    }
+
+    [Theory]
+    [InlineData("""{"maxPerGroup":1}""")]
+    [InlineData("""{"maxPerGroup":1,"maxMessages":1000}""")]
+    [InlineData("""{"maxPerGroup":1,"singleActiveConsumer":true}""")]
+    public async Task Each_group_moves_completely_and_in_order(string settings)
+    {
+        string[] bodies = [.. Numbers(40).Select(number => $"a{number}"), .. Numbers(10).Select(number => $"b{number}")];
+        await FillGroupsAsync(_source, settings, bodies);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Moved, report.SourceIsEmpty, await _target.CountAsync("jobs", "blocked")).ShouldBe((50, true, 48));
+        await _target.SendAsync("PATCH", "v1/queues/jobs", """{"singleActiveConsumer":false}""");
+        (await _target.TakeAllAsync("jobs")).OrderBy(body => body[0]).ShouldBe(bodies);
+    }
+
+    [Fact]
+    public async Task A_group_stays_behind_its_held_message_and_other_groups_move()
+    {
+        await FillGroupsAsync(_source, """{"maxPerGroup":1}""", [.. Numbers(30).Select(number => $"a{number}"), "b0", "b1"]);
+        await (await _source.OpenAsync()).BasicGetAsync("jobs", autoAck: false, Cancelled);
+
+        MigrationReport report = await RunAsync();
+
+        report.Left.Select(left => $"{left.Messages} {left.Kind}").ShouldBe(["29 ready", "1 unacknowledged"]);
+        report.Left[0].Why.ShouldContain("blocks their group");
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["b0", "b1"]);
+    }
+
+    [Fact]
+    public async Task Blocked_messages_of_the_target_count_towards_its_limit()
+    {
+        const string Settings = """{"maxPerGroup":1,"maxMessages":3,"overflow":"drop-oldest"}""";
+        await FillGroupsAsync(_source, Settings, ["a2", "a3"]);
+        await FillGroupsAsync(_target, Settings, ["a0", "a1"]);
+
+        (await RunAsync()).Left.ShouldHaveSingleItem().Why.ShouldContain("full");
+
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a0", "a1", "a2"]);
+    }
+
     [Fact]
     public async Task A_dry_run_changes_nothing()
     {
@@ -234,6 +292,14 @@ public sealed class MigrationTests : IAsyncLifetime
             .Message.ShouldContain("same cluster");
         (await Should.ThrowAsync<CommandFailedException>(RunAsync(to: [_source.AmqpUrl, _target.HttpUrl])))
             .Message.ShouldContain("another broker");
+    }
+
+    /// <summary>Creates the queue "jobs". The first letter of a body is its group.</summary>
+    private static async Task FillGroupsAsync(TestBroker broker, string settings, string[] bodies)
+    {
+        await broker.SendAsync("PUT", "v1/queues/jobs", settings);
+        string messages = string.Join(',', bodies.Select(body => $$"""{"body":"{{body}}","group":"{{body[0]}}"}"""));
+        await broker.SendAsync("POST", "v1/queues/jobs/messages", $$"""{"messages":[{{messages}}]}""");
     }
 
     private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];

@@ -50,6 +50,7 @@ internal static class StatisticsJson
         Trend trend = history.Of(statistics);
         query.AddLengths(json, trend);
         json["messages_delayed"] = queue.Queue.Delayed;
+        json["messages_blocked"] = queue.Queue.Blocked;
         json["messages_parked"] = statistics.Messages.Parked;
         if (query.IsDisabled)
         {
