@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Bench.Flows;
 
@@ -59,8 +60,8 @@ internal sealed class AmqpConnection : IDisposable
 
     public PollEntry PollEntry => new((int)_socket.Handle, (short)(Native.Readable | (HasOutput ? Native.Writable : 0)));
 
-    /// <summary>Declares a durable quorum queue, and returns the number of its ready messages.</summary>
-    public long Declare(string queue, bool isPassive = false)
+    /// <summary>Declares a durable queue, and returns the number of its ready messages.</summary>
+    public long Declare(string queue, FieldTable arguments = default, bool isPassive = false)
     {
         const byte Passive = 1, Durable = 2;
         ArgumentReader reply = Call(Channel, AmqpMethod.QueueDeclare, AmqpMethod.QueueDeclareOk, frame =>
@@ -68,7 +69,7 @@ internal sealed class AmqpConnection : IDisposable
             frame.Short(0);
             frame.ShortText(queue);
             frame.Octet(isPassive ? Passive : Durable);
-            frame.LongBytes("\fx-queue-typeS\0\0\0\u0006quorum"u8);
+            frame.LongBytes(arguments.Encoded.Span);
         });
         reply.ShortBytes();
         return reply.Long();
@@ -80,6 +81,47 @@ internal sealed class AmqpConnection : IDisposable
         frame.ShortText(queue);
         frame.Octet(0);
     });
+
+    /// <summary>Receives the first message of a queue, and holds it until the connection closes.</summary>
+    public void Hold(string queue) => Call(Channel, AmqpMethod.BasicGet, AmqpMethod.BasicGetOk, frame =>
+    {
+        frame.Short(0);
+        frame.ShortText(queue);
+        frame.Octet(0);
+    });
+
+    public void SetPrefetch(int prefetch) => Call(Channel, AmqpMethod.BasicQos, AmqpMethod.BasicQosOk, frame =>
+    {
+        frame.Long(0);
+        frame.Short((ushort)prefetch);
+        frame.Octet(0);
+    });
+
+    /// <summary>Reads the first messages of a stream. One acknowledgement covers half of the prefetch.</summary>
+    public void Replay(string stream, long messages, int prefetch)
+    {
+        SetPrefetch(prefetch);
+        Call(Channel, AmqpMethod.BasicConsume, AmqpMethod.BasicConsumeOk, frame =>
+        {
+            frame.Short(0);
+            frame.ShortText(stream);
+            frame.ShortText("replay");
+            frame.Octet(0);
+            frame.LongBytes(FieldTable.Of([new("x-stream-offset", "first")]).Encoded.Span);
+        });
+        for (long tag = 1; tag <= messages; tag++)
+        {
+            WaitFor(AmqpMethod.BasicDeliver);
+            if (tag % ((prefetch + 1) / 2) == 0)
+            {
+                Append(FrameWriter.Method(Channel, AmqpMethod.BasicAck, frame =>
+                {
+                    frame.LongLong((ulong)tag);
+                    frame.Octet(1);
+                }).Span);
+            }
+        }
+    }
 
     /// <summary>Sends a method and waits for its reply. Other frames are dropped.</summary>
     public ArgumentReader Call(ushort channel, AmqpMethod method, AmqpMethod reply, Action<FrameWriter> arguments)

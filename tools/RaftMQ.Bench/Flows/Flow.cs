@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using RaftMQ.Bench.Clusters;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Bench.Flows;
 
@@ -31,7 +32,7 @@ internal sealed class Flow
         string name = $"flow-{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
         int consumed = settings.Load.Consumers == 0 ? 0 : settings.Drain > 0 ? settings.Drain : settings.Queues;
         _queues = [.. Enumerable.Range(0, settings.Queues).Select(i => new FlowQueue($"{name}-{i}", isConsumed: i < consumed))];
-        _backlog = new FlowQueue($"{name}-backlog", isConsumed: false);
+        _backlog = new FlowQueue(settings.IsBlocked ? _queues[0].Name : $"{name}-backlog", isConsumed: false);
     }
 
     private Uri[] Addresses => [.. _nodes.Select(node => _addresses[node])];
@@ -60,7 +61,7 @@ internal sealed class Flow
         string broker = "";
         ForEachQueue((connection, queue) =>
         {
-            connection.Declare(queue.Name);
+            connection.Declare(queue.Name, ArgumentsOf(queue));
             broker = connection.Broker;
         });
         Fill();
@@ -70,6 +71,8 @@ internal sealed class Flow
         }
         else
         {
+            using AmqpConnection? holder = _settings.IsBlocked ? new(Addresses[0]) : null;
+            holder?.Hold(_backlog.Name);
             RunLoad();
         }
 
@@ -87,6 +90,11 @@ internal sealed class Flow
         ForEachQueue((connection, queue) => connection.Delete(queue.Name));
         return new FlowResult(broker, _phases);
     }
+
+    private FieldTable ArgumentsOf(FlowQueue queue) =>
+        queue == _backlog && _settings.Replays > 0 ? FieldTable.Of([new("x-queue-type", "stream")])
+        : _settings.Load.Groups.Count > 0 ? FieldTable.Of([new("x-queue-type", "quorum"), new("x-max-per-group", 1L)])
+        : FieldTable.Of([new("x-queue-type", "quorum")]);
 
     /// <summary>Uses the nodes in turn, because RabbitMQ puts the leader of a queue on the node that declares it.</summary>
     private void ForEachQueue(Action<AmqpConnection, FlowQueue> action)
@@ -111,6 +119,7 @@ internal sealed class Flow
             int size = _settings.BacklogSize;
             int window = Math.Clamp(FillWindowBytes / size, 1, LargestFillWindow);
             var fill = new Load { Consumers = 0, Size = size, Window = window, Messages = _settings.Backlog };
+            fill = fill with { Groups = _settings.IsBlocked ? (_settings.Load.Groups.Count, 1) : _settings.Load.Groups };
             Send(Phase.Fill, fill, _settings.Drain > 0 ? _queues : [_backlog]);
         }
     }
@@ -119,13 +128,27 @@ internal sealed class Flow
     {
         // The pause lets the nodes finish a snapshot, whose reads would count for the drain.
         Thread.Sleep(_settings.WarmUp);
+        EvictFiles();
+        Send(Phase.Drain, _settings.Load with { Publishers = 0, Messages = 0 }, _queues);
+    }
+
+    private void EvictFiles()
+    {
         foreach (int node in _cluster is null ? [] : _nodes)
         {
             Array.ForEach(Directory.GetFiles(_cluster!.FolderOf(node), "*", SearchOption.AllDirectories), Native.Evict);
         }
-
-        Send(Phase.Drain, _settings.Load with { Publishers = 0, Messages = 0 }, _queues);
     }
+
+    /// <summary>Each reader has its own thread, so that reading does not delay the confirms in this process.</summary>
+    private Task ReplayAsync() => Task.WhenAll(Enumerable.Range(0, _settings.Replays).Select(reader => Task.Factory.StartNew(
+        () =>
+        {
+            using var connection = new AmqpConnection(_addresses[reader % _addresses.Count]);
+            connection.Replay(_backlog.Name, _backlog.Confirmed, _settings.Load.Prefetch);
+            connection.Close();
+        },
+        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
 
     private void RunLoad()
     {
@@ -153,6 +176,11 @@ internal sealed class Flow
                 _cluster.Start(follower);
                 _cluster.WaitUntilCaughtUp(_queues[0].Name);
             });
+        }
+        else if (_settings.Replays > 0)
+        {
+            EvictFiles();
+            Send(Phase.Load, load with { Duration = TimeSpan.MaxValue }, _queues, beside: ReplayAsync);
         }
         else if (load.Duration > TimeSpan.Zero)
         {
@@ -203,7 +231,8 @@ internal sealed class Flow
 
     /// <param name="phase">Null if the traffic is not measured.</param>
     /// <param name="halfway">Runs on another thread, after half of the duration.</param>
-    private void Send(Phase? phase, Load load, FlowQueue[] queues, Action? halfway = null)
+    /// <param name="beside">Starts with the traffic. Publishers stop when its task ends.</param>
+    private void Send(Phase? phase, Load load, FlowQueue[] queues, Action? halfway = null, Func<Task>? beside = null)
     {
         using var traffic = new Traffic(load, queues, _ledger, Addresses);
         if (phase is { } measured)
@@ -212,7 +241,9 @@ internal sealed class Flow
             Measure(measured, () =>
             {
                 using Timer? timer = halfway is null ? null : new(_ => halfway(), null, load.Duration / 2, TimeSpan.Zero);
-                result = traffic.Run();
+                Task? until = beside?.Invoke();
+                result = traffic.Run(until);
+                until?.GetAwaiter().GetResult();
             }, () => traffic.Progress);
             _phases[measured] = _phases[measured] with { Traffic = result };
         }

@@ -17,7 +17,7 @@ internal static class FlowCommand
     public static Command Build()
     {
         var command = new Command("flow", "Runs publishers and consumers together, with confirms and acknowledgements.");
-        Func<ParseResult, FlowSettings> settingsOf = AddSettings(command, AddLoad(command));
+        Func<ParseResult, FlowSettings> settingsOf = AddSettings(command);
         Option<string> server = command.Server();
         Option<string> data = command.Data();
         Option<string> rabbitMq = command.With(new Option<string>("--rabbitmq")
@@ -53,7 +53,7 @@ internal static class FlowCommand
         return command;
     }
 
-    private static Func<ParseResult, Load> AddLoad(Command command)
+    private static Func<ParseResult, Load> AddLoad(Command command, Option replays)
     {
         var usual = new Load();
         var publishers = command.Number("--publishers", "Connections that publish to all queues.", usual.Publishers, 1, 1_000);
@@ -63,6 +63,7 @@ internal static class FlowCommand
         var prefetch = command.Number("--prefetch", "Unacknowledged messages of a consumer.", usual.Prefetch, 1, ushort.MaxValue);
         var rate = command.Number("--rate", "Messages per second of all publishers. 0: as fast as possible.", 0, 0, int.MaxValue);
         var lag = command.Number("--max-lag", "Publishers wait while so many messages are undelivered.", 0, 0, int.MaxValue);
+        var groups = command.Number("--groups", "Message groups of each queue, with x-max-per-group 1.", 0, 0, int.MaxValue);
         var seconds = command.Number("--seconds", "How long to publish.", 10, 0, Day);
         var messages = command.Number("--messages", "Publish so many messages instead.", 0, 1, int.MaxValue);
         var bytes = command.Number("--bytes", "Publish so many bytes instead, such as 20GiB.", 0, 1, long.MaxValue / 2);
@@ -70,7 +71,9 @@ internal static class FlowCommand
         {
             long body = parsed.GetValue(size);
             long count = parsed.GetValue(messages) + ((parsed.GetValue(bytes) + body - 1) / body);
-            Require(CountGiven(parsed, seconds, messages, bytes) <= 1, "choose one of --seconds, --messages and --bytes");
+            Require(
+                CountGiven(parsed, seconds, messages, bytes, replays) <= 1,
+                "choose one of --seconds, --messages, --bytes and --replays");
             Require(parsed.GetValue(window) * body <= MaxWindowBytes, "--window times --size is over 256 MiB; lower --window");
             Require(parsed.GetValue(lag) == 0 || parsed.GetValue(consumers) > 0, "--max-lag needs consumers");
             return new Load
@@ -80,6 +83,7 @@ internal static class FlowCommand
                 Size = (int)body,
                 Window = (int)parsed.GetValue(window),
                 Prefetch = (int)parsed.GetValue(prefetch),
+                Groups = (0, (int)parsed.GetValue(groups)),
                 Rate = parsed.GetValue(rate),
                 MaxLag = parsed.GetValue(lag),
                 Duration = count > 0 ? TimeSpan.MaxValue : TimeSpan.FromSeconds(parsed.GetValue(seconds)),
@@ -88,12 +92,15 @@ internal static class FlowCommand
         };
     }
 
-    private static Func<ParseResult, FlowSettings> AddSettings(Command command, Func<ParseResult, Load> loadOf)
+    private static Func<ParseResult, FlowSettings> AddSettings(Command command)
     {
+        var replays = command.Number("--replays", "Readers of the backlog as a stream. The load ends with them.", 0, 1, 1_000);
+        Func<ParseResult, Load> loadOf = AddLoad(command, replays);
         var queues = command.Number("--queues", "Queues of the load.", 1, 1, 100_000);
         var warmUp = command.Number("--warm-up", "Seconds of the same load before the measurement.", 10, 0, Day);
         var backlog = command.Number("--backlog", "Messages that wait first, in a queue without consumers.", 0, 0, int.MaxValue);
         var backlogSize = command.Number("--backlog-size", "Their bytes, if not --size.", 0, Traffic.MinBodyBytes, 16 << 20);
+        var blocked = command.With(new Option<bool>("--blocked") { Description = "The backlog is a stuck group of the load." });
         var drain = command.Number("--drain", "Spread the backlog over --queues, then only drain N of them.", 0, 1, 100_000);
         var rest = command.Number("--rest", "Seconds to measure the idle nodes after the load.", 0, 0, Day);
         Dictionary<string, Fault> faults = Enum.GetValues<Fault>().ToDictionary(FlowReport.NameOf);
@@ -112,6 +119,8 @@ internal static class FlowCommand
                 Backlog = parsed.GetValue(backlog),
                 BacklogSize = parsed.GetValue(backlogSize) is > 0 and long given ? (int)given : load.Size,
                 Drain = (int)parsed.GetValue(drain),
+                IsBlocked = parsed.GetValue(blocked),
+                Replays = (int)parsed.GetValue(replays),
                 Rest = TimeSpan.FromSeconds(parsed.GetValue(rest)),
                 Fault = faults[parsed.GetValue(fault)!],
             };
@@ -126,6 +135,12 @@ internal static class FlowCommand
         Require(
             settings.Fault != Fault.KillLeader || (load.Duration > TimeSpan.Zero && load.Duration < TimeSpan.MaxValue),
             "--fault kill-leader needs --seconds of 1 or more");
+        Require(
+            settings is { IsBlocked: false, Replays: 0 } or { Backlog: > 0, Drain: 0, Fault: Fault.None },
+            "--blocked and --replays need --backlog, and allow neither --drain nor --fault");
+        Require(
+            settings is { IsBlocked: false } or { Load: { Groups.Count: > 0, Consumers: > 0 }, Replays: 0 },
+            "--blocked needs --groups and consumers, and does not allow --replays");
         if (settings.Drain > 0)
         {
             Require(settings.Drain <= settings.Queues, "--drain is larger than --queues");

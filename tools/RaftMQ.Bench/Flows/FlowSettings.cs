@@ -14,6 +14,12 @@ internal sealed record FlowSettings(Load Load)
     /// <summary>How many queues are drained. With 0, the backlog has a queue of its own.</summary>
     public int Drain { get; init; }
 
+    /// <summary>Whether the backlog is a blocked group in the first queue of the load.</summary>
+    public bool IsBlocked { get; init; }
+
+    /// <summary>How many readers replay the backlog, which is then a stream.</summary>
+    public int Replays { get; init; }
+
     public Fault Fault { get; init; }
 
     public TimeSpan Rest { get; init; }
@@ -31,6 +37,9 @@ internal sealed record Load
     public int Window { get; init; } = 256;
 
     public int Prefetch { get; init; } = 256;
+
+    /// <summary>The numbers of the groups in each queue. With a count of 0, messages have no group.</summary>
+    public (int First, int Count) Groups { get; init; }
 
     /// <summary>Messages per second of all publishers together; 0 for no limit.</summary>
     public long Rate { get; init; }

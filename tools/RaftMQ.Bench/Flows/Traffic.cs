@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
+using System.Globalization;
 using RaftMQ.Amqp.Wire;
 
 namespace RaftMQ.Bench.Flows;
@@ -27,6 +28,7 @@ internal sealed class Traffic : IDisposable
     private readonly ReadOnlyMemory<byte>[] _publishMethods;
     private readonly FrameWriter _content = new();
     private readonly int _bodyAt;
+    private readonly int _groupAt;
     private readonly LatencyHistogram _confirms = new();
     private readonly LatencyHistogram _deliveries = new();
     private int _nextPublisher;
@@ -52,10 +54,13 @@ internal sealed class Traffic : IDisposable
             frame.Octet(0);
         }))];
 
-        // The only property is the delivery mode "persistent". The body is random, so that no disk can compress it.
+        // The properties are the group and the delivery mode "persistent". The body is random, so that no disk can compress it.
         byte[] body = new byte[load.Size];
         Random.Shared.NextBytes(body);
-        _content.ContentHeader(AmqpConnection.Channel, [0x10, 0, 2], body.Length);
+        ReadOnlySpan<byte> headers = "\0\0\0\u0018\nx-group-idS\0\0\0\b########"u8;
+        byte[] properties = load.Groups.Count == 0 ? [0x10, 0, 2] : [0x30, 0, .. headers, 2];
+        _content.ContentHeader(AmqpConnection.Channel, properties, body.Length);
+        _groupAt = _content.Written.Span.IndexOf("########"u8);
         _bodyAt = _content.Count + Frame.HeaderBytes;
         _content.Body(AmqpConnection.Channel, body, 0, body.Length, AmqpConnection.MaxFrameBytes);
         for (int i = 0; i < load.Publishers + load.Consumers; i++)
@@ -68,7 +73,8 @@ internal sealed class Traffic : IDisposable
 
     private long Published => _ledger.Published - _firstId;
 
-    public TrafficResult Run()
+    /// <param name="until">Publishers also stop when this task ends.</param>
+    public TrafficResult Run(Task? until = null)
     {
         TimeSpan processorBefore = Environment.CpuUsage.TotalTime;
         var entries = new PollEntry[_clients.Count];
@@ -80,7 +86,7 @@ internal sealed class Traffic : IDisposable
         }
 
         long start = _lastConfirm = Stopwatch.GetTimestamp();
-        while (Published < _load.Messages && Stopwatch.GetElapsedTime(start) < _load.Duration)
+        while (Published < _load.Messages && Stopwatch.GetElapsedTime(start) < _load.Duration && until?.IsCompleted != true)
         {
             Exchange(entries, Publish(start));
         }
@@ -119,12 +125,7 @@ internal sealed class Traffic : IDisposable
         }
         else
         {
-            connection.Call(AmqpConnection.Channel, AmqpMethod.BasicQos, AmqpMethod.BasicQosOk, frame =>
-            {
-                frame.Long(0);
-                frame.Short((ushort)_load.Prefetch);
-                frame.Octet(0);
-            });
+            connection.SetPrefetch(_load.Prefetch);
         }
 
         return new Client(connection);
@@ -174,7 +175,13 @@ internal sealed class Traffic : IDisposable
 
             int id = _ledger.NextId();
             client.Connection.Append(_publishMethods[id % _queues.Length].Span);
-            Span<byte> body = client.Connection.Append(_content.Written.Span)[_bodyAt..];
+            Span<byte> content = client.Connection.Append(_content.Written.Span);
+            if (_load.Groups is (int first, > 0 and int count))
+            {
+                (first + (id / _queues.Length % count)).TryFormat(content[_groupAt..], out _, "x8", CultureInfo.InvariantCulture);
+            }
+
+            Span<byte> body = content[_bodyAt..];
             BinaryPrimitives.WriteInt64LittleEndian(body, due);
             BinaryPrimitives.WriteInt32LittleEndian(body[sizeof(long)..], id);
             client.Unconfirmed.Add(++client.LastTag, (id, due));
