@@ -58,7 +58,12 @@ public sealed class BackupTests : IDisposable
 
         (await node.PopAsync("orders")).Reason.ShouldBe("empty");
         (await node.PublishAsync("orders", "more")).IsDone.ShouldBeTrue();
+        using var offset = new StringContent("""{"offset":3}""", null, "application/json");
+        (await node.SendAsync(HttpMethod.Put, "/v1/queues/log/offsets/audit?vhost=mixed", offset, null)).IsDone.ShouldBeTrue();
         restored.Kill(1);
+        using RaftMqProcess inspect = RaftMqProcess.Start("inspect", restored.DataOf(1), "--entries");
+        (await inspect.ExitAsync()).ShouldBe(0);
+        inspect.Output.ShouldContain("store-offset \"log\"");
         restored.Start(1);
         await restored.LeaderAsync();
         (await node.PublishAsync("orders", "even more")).IsDone.ShouldBeTrue();

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>A virtual host with a policy, an exchange, an idempotency key, and messages in every state.</summary>
+/// <summary>A virtual host with a policy, an exchange, an idempotency key, a stream, and messages in every state.</summary>
 internal static class MixedState
 {
     private const int HourMs = 3_600_000;
@@ -12,6 +12,7 @@ internal static class MixedState
     [
         "queues?", "policies?", "exchanges?", "exchanges/x/bindings?", "queues/dead/messages?",
         "queues/jobs/messages?state=held&", "queues/jobs/messages?state=delayed&", "queues/dead/messages?state=parked&",
+        "queues/ordered/messages?state=blocked&", "queues/ordered/messages?state=blocking&", "queues/log/offsets/audit?",
     ];
 
     /// <summary>Creates the state, and returns the result of <see cref="DescribeAsync"/>.</summary>
@@ -23,7 +24,14 @@ internal static class MixedState
         await SendAsync(node, HttpMethod.Put, "queues/dead?");
         await SendAsync(node, HttpMethod.Put, "exchanges/x?", new { type = "fanout" });
         await SendAsync(node, HttpMethod.Post, "exchanges/x/bindings?", new { queue = "jobs" });
+        await SendAsync(node, HttpMethod.Put, "queues/ordered?", new { maxPerGroup = 1, groupByRoutingKey = true });
+        await SendAsync(node, HttpMethod.Post, "exchanges/x/bindings?", new { queue = "ordered" });
+        await SendAsync(node, HttpMethod.Put, "queues/log?", new { stream = true, maxMessages = 3 });
+        await SendAsync(node, HttpMethod.Post, "exchanges/x/bindings?", new { queue = "log" });
         await PublishAsync(node);
+        await SendAsync(node, HttpMethod.Put, "queues/log/offsets/audit?", new { offset = 2 });
+        await ReceiveAsync(node, "ordered");
+        (await SendAsync(node, HttpMethod.Get, "queues/ordered?")).ShouldContain("\"blocked\":2");
         foreach (string queue in (string[])["jobs", "jobs", "dead"])
         {
             string?[] receipts = [await ReceiveAsync(node, queue)];
@@ -38,7 +46,8 @@ internal static class MixedState
     public static async Task<string> DescribeAsync(NodeClient node)
     {
         await PublishAsync(node);
-        return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))));
+        return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))))
+            + await SendAsync(node, HttpMethod.Post, "queues/log/read?", new { reader = "audit" });
     }
 
     private static Task<string> PublishAsync(NodeClient node)

@@ -1,4 +1,9 @@
+using System.Collections.Concurrent;
 using MassTransit;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Settings;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Frameworks.Tests;
 
@@ -94,6 +99,31 @@ public sealed class MassTransitTests
         await bus.CreateDelayedMessageScheduler().ScheduleSend(new Uri("queue:orders"), due, new OrderPlaced(4711));
 
         (await arrived.Task.WaitAsync(Patience)).ShouldBeGreaterThan(due.AddMilliseconds(-50));
+    }
+
+    [Fact]
+    public async Task A_policy_and_a_header_keep_each_group_in_order()
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync();
+        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges().Set(QueueSetting.MaxPerGroup, 1));
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPolicy(policy)), default);
+        var handled = new ConcurrentQueue<int>();
+        IBusControl bus = BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
+            endpoint.Handler<OrderPlaced>(async context =>
+            {
+                // The first message is slow: it ends only after the whole other group.
+                await Eventually.TrueAsync(() => context.Message.Number > 0 || handled.Contains(7), () => "no other group");
+                handled.Enqueue(context.Message.Number);
+            })));
+        await using IAsyncDisposable running = await RunAsync(bus);
+
+        foreach (int number in Enumerable.Range(0, 8))
+        {
+            await bus.Publish(new OrderPlaced(number), context => context.Headers.Set("x-group-id", $"customer-{number % 2}"));
+        }
+
+        await Eventually.TrueAsync(() => handled.Count == 8, () => string.Join(' ', handled));
+        handled.ShouldBe([1, 3, 5, 7, 0, 2, 4, 6]);
     }
 
     private static IBusControl BusOf(AmqpCluster cluster, Action<IRabbitMqBusFactoryConfigurator> configure) =>
