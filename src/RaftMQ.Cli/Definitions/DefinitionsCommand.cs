@@ -57,7 +57,7 @@ internal static class DefinitionsCommand
         var dryRun = new Option<bool>("--dry-run") { Description = "Check the file and print the report, but change nothing." };
         var skip = new Option<bool>("--skip-unsupported")
         {
-            Description = "Leave out what RaftMQ does not have, such as shovels and streams, instead of refusing the file.",
+            Description = "Leave out what RaftMQ does not have, such as shovels, instead of refusing the file.",
         };
         var command = new CommandWithExample(
             "import", "Check a whole file, then add its definitions. Safe to repeat.",

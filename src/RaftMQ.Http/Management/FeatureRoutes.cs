@@ -13,10 +13,7 @@ internal static class FeatureRoutes
 {
     private const string OfParameter = "/parameters/{component}/{vhost}/{parameter}";
 
-    /// <summary>
-    /// The feature flags of RabbitMQ that are reported as enabled. Frameworks that use no streams still require
-    /// <c>stream_queue</c>, as a sign of a recent version.
-    /// </summary>
+    /// <summary>The feature flags of RabbitMQ that are reported as enabled.</summary>
     private static readonly string[] _flags = ["quorum_queue", "stream_queue", "classic_mirrored_queue_version"];
 
     private static readonly string[] _emptyLists =

@@ -91,7 +91,8 @@ internal sealed class MessageRoutes(HttpService service)
     private static async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {
         const int Most = BrokerSession.MaxReceivedMessages;
-        bool isTooMany = wanted > Most && (await context.Session().FindQueueAsync(name))?.Ready > Most;
+        bool isTooMany = wanted > Most
+            && await context.Session().FindQueueAsync(name) is { Ready: > Most, Settings.IsStream: false };
         return wanted < 1 || isTooMany
             ? throw new ProblemException(Problem.Of(Reason.BadValue, $"count is {wanted}", $"get 1 to {Most} messages at a time"))
             : (int)Math.Min(wanted, Most);

@@ -86,6 +86,12 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
                 yield return $"does not apply to {QueueArguments.NameOf(type)} queues, which lack a key";
             }
         }
+
+        // Streams lack most keys, so a warning for the wider scopes would come with nearly every policy.
+        if (policy is { Scope: PolicyScope.Streams, Targets: Targets.None })
+        {
+            yield return "does not apply to streams, which lack a key";
+        }
     }
 
     private static RabbitKey[] IdleKeysOf(Policy policy)

@@ -87,7 +87,7 @@ public static class EffectiveSettings
     }
 
     /// <summary>The first setting that the changes would alter, although its value is fixed for this type; or none.</summary>
-    internal static QueueSetting FirstFixed(SettingChanges changes, QueueType type)
+    public static QueueSetting FirstFixed(SettingChanges changes, QueueType type)
     {
         SettingChanges ofFixed = changes.Where(setting => !MayVary(SettingTable.Of(setting), type));
         return ofFixed.IsEmpty ? QueueSetting.None : DefaultsOf(type).FirstDifference(ofFixed.ApplyTo(DefaultsOf(type)));

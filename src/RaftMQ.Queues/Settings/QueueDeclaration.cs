@@ -217,7 +217,7 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// value equals what the arguments and defaults give, the earlier change of that setting is removed instead. If the value is
     /// already in effect, nothing changes, so that a value from a policy does not become the queue's own value.
     /// </summary>
-    internal QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
+    public QueueDeclaration With(SettingChanges changes, Policy? policy = null, Policy? operatorPolicy = null)
     {
         // The dead-letter target comes first, because the derived overflow mode depends on the target.
         IEnumerable<QueueSetting> named = SettingTable.Rows.Select(row => row.Setting).Where(changes.Names)

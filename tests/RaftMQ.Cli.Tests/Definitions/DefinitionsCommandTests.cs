@@ -6,8 +6,10 @@ namespace RaftMQ.Cli.Tests.Definitions;
 /// <summary><c>raftmq definitions</c>.</summary>
 public sealed class DefinitionsCommandTests : IDisposable
 {
-    private const string WithStream = """{"queues":[{"name":"jobs"},{"name":"log","arguments":{"x-queue-type":"stream"}}]}""";
-    private const string Stream = "queue 'log' in vhost '/': the type stream is not supported; use classic or quorum\n";
+    private const string WithPlugin =
+        """{"queues":[{"name":"jobs"},{"name":"log","arguments":{"x-queue-type":"rabbit_plugin"}}]}""";
+    private const string Note =
+        "queue 'log' in vhost '/': the type rabbit_plugin is not supported; use classic, quorum or stream\n";
 
     private readonly string _file = Path.GetTempFileName();
 
@@ -17,13 +19,13 @@ public sealed class DefinitionsCommandTests : IDisposable
     public async Task A_file_is_refused_checked_and_imported()
     {
         await using Service service = await Service.StartAsync();
-        await File.WriteAllTextAsync(_file, WithStream, TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(_file, WithPlugin, TestContext.Current.CancellationToken);
 
         (await RunAsync(service, "import", _file)).ShouldBe((
-            6, $"unsupported: {Stream}",
+            6, $"unsupported: {Note}",
             "raftmq: the file is refused, and nothing was changed; add --skip-unsupported to import the rest\n"));
         (await RunAsync(service, "import", _file, "--skip-unsupported", "--dry-run"))
-            .ShouldBe((0, $"left out: {Stream}would import 1 queue\n", ""));
+            .ShouldBe((0, $"left out: {Note}would import 1 queue\n", ""));
         (await service.Get("/v1/queues/jobs")).Status.ShouldBe(404);
         (await RunAsync(service, "import", _file, "--skip-unsupported")).Item2.ShouldEndWith("imported 1 queue\n");
         (await service.Get("/v1/queues/jobs")).Status.ShouldBe(200);

@@ -17,6 +17,9 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     /// <summary>The field that holds the exact <c>/v1</c> form of a queue or a policy.</summary>
     public const string NativeField = "raftmq_native";
 
+    /// <summary>The field that holds the settings of a stream that its arguments cannot express.</summary>
+    public const string OwnSettings = "raftmq_settings";
+
     /// <summary>The field that holds all keys of a policy, if RabbitMQ would refuse some of them.</summary>
     public const string OwnDefinition = "raftmq_definition";
 
@@ -44,6 +47,9 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
 
     private readonly Dictionary<uint, string> _hosts =
         definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
+
+    private readonly HashSet<uint> _hostsOfStreams =
+        [.. definitions.VirtualHosts.Where(host => host.DefaultQueueType == QueueType.Stream).Select(host => host.Id)];
 
     /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
     /// <param name="version">The version of RaftMQ.</param>
@@ -116,7 +122,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         return described;
     }
 
-    private static JsonObject DescribeQueue(QueueInfo queue, string host)
+    private JsonObject DescribeQueue(QueueInfo queue, string host)
     {
         JsonObject arguments = FieldJson.ToNode(queue.Declaration.CurrentArguments);
         var described = new JsonObject
@@ -127,20 +133,38 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
             ["auto_delete"] = queue.Declared.AutoDelete,
             ["arguments"] = arguments,
         };
-        if (queue.Declaration.Type == QueueType.Native)
+        if (queue.Declaration is { Type: QueueType.Native or QueueType.Stream, Durable: null })
         {
             described[NativeField] = ObjectOf(SettingValues.Of(queue.Declaration.Settings, queue.Declaration.Sets));
-            ChooseType(arguments, queue.Declared.AutoDelete);
+        }
+        else if (queue.Declared.IsStream && BeyondArguments(queue.Declaration) is { Count: > 0 } settings)
+        {
+            described[OwnSettings] = settings;
+        }
+
+        if (queue.Declaration.Type == QueueType.Native)
+        {
+            ChooseType(arguments, queue.Declared.AutoDelete, _hostsOfStreams.Contains(queue.Name.VirtualHost));
         }
 
         return described;
+    }
+
+    /// <summary>Through <c>/v1</c>, a stream may get a limit of messages, or an age with a fraction of a second.</summary>
+    private static JsonObject BeyondArguments(QueueDeclaration stream)
+    {
+        QueueSettings shown =
+            QueueDeclaration.Of(stream.Type, stream.CurrentArguments, durable: true, autoDelete: false).Settings;
+        return ObjectOf(SettingValues.Of(
+            stream.Settings, setting => SettingTable.Of(setting).Get(shown) != SettingTable.Of(setting).Get(stream.Settings)));
     }
 
     /// <summary>
     /// A native queue may have arguments of both queue types, but RabbitMQ refuses those of the other type. So this method names
     /// the type that the arguments need. If they need both, the queue is classic and loses the arguments of a quorum queue.
     /// </summary>
-    private static void ChooseType(JsonObject arguments, bool isAutoDelete)
+    /// <param name="defaultsToStream">Whether RabbitMQ would make a stream of a queue without a type.</param>
+    private static void ChooseType(JsonObject arguments, bool isAutoDelete, bool defaultsToStream)
     {
         RabbitKey[] used = Array.FindAll(_keys, key => arguments.ContainsKey(key.Argument));
         RabbitKey[] ofQuorum = Array.FindAll(used, key => key.Types == Targets.Quorum);
@@ -149,7 +173,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
             Array.ForEach(ofQuorum, key => arguments.Remove(key.Argument));
             arguments[QueueDeclaration.TypeArgument] = "classic";
         }
-        else if (ofQuorum.Length > 0)
+        else if (ofQuorum.Length > 0 || defaultsToStream)
         {
             arguments[QueueDeclaration.TypeArgument] = "quorum";
         }

@@ -206,14 +206,7 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
 
         host.HasLimitsField = fields.HasContent("limits");
         ManagementFields metadata = fields.Object("metadata");
-        host.DefaultsToStreams = (fields.Text("default_queue_type") ?? metadata.Text("default_queue_type")) == "stream";
-        VirtualHostChanges changes = host.DefaultsToStreams ? new()
-            : VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
-        if (host.DefaultsToStreams)
-        {
-            Notes.Unsupported(item with { Kind = "metadata of vhost" }, "streams are not supported; use classic or quorum");
-        }
-
+        VirtualHostChanges changes = VirtualHostRoutes.Read(item.Name, fields, warning => Notes.Warn(item, warning));
         WarnOfFields(item, metadata.NamesWithContent().Except(_hostFields));
         host.DefaultQueueType = changes.DefaultQueueType ?? host.DefaultQueueType;
         if (isNew)
@@ -277,9 +270,6 @@ internal sealed class PlannedHost(string name, VirtualHostInfo? existing)
     public QueueType DefaultQueueType { get; set; } = existing?.DefaultQueueType ?? QueueType.Classic;
 
     public ResourceLimits Limits { get; set; } = existing?.Limits ?? ResourceLimits.None;
-
-    /// <summary>Whether the file makes each queue without a type a stream.</summary>
-    public bool DefaultsToStreams { get; set; }
 
     /// <summary>Whether the file has limits in the virtual host itself. RabbitMQ exports them there, too.</summary>
     public bool HasLimitsField { get; set; }

@@ -4,6 +4,7 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Management;
 
@@ -21,7 +22,7 @@ internal sealed class TopologyReader
     private const string OfRabbitMq = "amq.rabbitmq.";
 
     private static readonly string[] _queueFields =
-        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.NativeField];
+        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.NativeField, DefinitionExport.OwnSettings];
 
     private static readonly string[] _exchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
 
@@ -94,13 +95,22 @@ internal sealed class TopologyReader
     private static bool AreEqual(FieldTable one, FieldTable other) =>
         JsonNode.DeepEquals(FieldJson.ToNode(one), FieldJson.ToNode(other));
 
+    /// <summary>Reads settings of <c>/v1</c>, and refuses those that the type of the queue does not have.</summary>
+    /// <param name="type">Null if the settings decide the type.</param>
+    private static SettingChanges ChangesOf(QueueSettingValues values, QueueType? type = null)
+    {
+        SettingChanges changes = SettingValues.ToChanges(values);
+        QueueSetting wrong = EffectiveSettings.FirstFixed(changes, type ?? QueueDeclaration.Of(changes).Type);
+        return wrong == QueueSetting.None ? changes : throw new ProblemException(Outcomes.FixedSetting(wrong));
+    }
+
     private void ReadQueue(ImportItem item, ManagementFields fields)
     {
         bool isFirst = _inFile.Add(item);
         PlannedHost host = _plan.HostOf(item);
         ImportPlan.RequireName(item);
         QueueDeclaration? declaration = fields.NativeObject<QueueSettingValues>(DefinitionExport.NativeField) is { } native
-            ? QueueDeclaration.Of(SettingValues.ToChanges(native))
+            ? QueueDeclaration.Of(ChangesOf(native))
             : ReadDeclaration(item, host, fields);
         if (declaration is null)
         {
@@ -131,11 +141,10 @@ internal sealed class TopologyReader
     {
         (bool durable, bool autoDelete) = (fields.OptionalFlag("durable") ?? true, fields.OptionalFlag("auto_delete") ?? false);
         FieldTable arguments = fields.Table("arguments");
-        string? type = (arguments.IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument))
-            ?? (host.DefaultsToStreams ? "stream" : null);
-        if (type == "stream" || type?.StartsWith("rabbit_", StringComparison.Ordinal) == true)
+        string? type = arguments.IsEmpty ? null : fields.Object("arguments").Text(QueueDeclaration.TypeArgument);
+        if (type?.StartsWith("rabbit_", StringComparison.Ordinal) == true)
         {
-            Notes.Unsupported(item, $"the type {type} is not supported; use classic or quorum");
+            Notes.Unsupported(item, $"the type {type} is not supported; use classic, quorum or stream");
             return null;
         }
 
@@ -149,7 +158,8 @@ internal sealed class TopologyReader
         if (fault is not null)
         {
             // RabbitMQ accepts such a file, and creates everything but this queue.
-            Notes.Skip(item, "a quorum queue must be durable and not auto-delete, so RabbitMQ leaves it out, too");
+            string kind = QueueArguments.NameOf(declaration.Type);
+            Notes.Skip(item, $"a {kind} queue must be durable and not auto-delete, so RabbitMQ leaves it out, too");
             return null;
         }
 
@@ -163,11 +173,13 @@ internal sealed class TopologyReader
             Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");
         }
 
-        return declaration;
+        return fields.NativeObject<QueueSettingValues>(DefinitionExport.OwnSettings) is { } own
+            ? declaration.With(ChangesOf(own, declaration.Type))
+            : declaration;
     }
 
     private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>
-        wanted.Type == QueueType.Native ? current.Equals(wanted) ? null : "it has other settings"
+        wanted.Durable is null ? current.Equals(wanted) ? null : "it has other settings"
         : current.Difference(wanted) is var (name, received, present) ? $"{name} is {present}, not {received}"
         : current.Type == QueueType.Native || AreEqual(current.CurrentArguments, wanted.Arguments) ? null
         : "it has other arguments";

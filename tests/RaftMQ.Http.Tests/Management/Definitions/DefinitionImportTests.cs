@@ -22,7 +22,7 @@ public sealed class DefinitionImportTests : IAsyncLifetime
         {"parameters":[{"vhost":"/","component":"shovel","name":"move","value":{}}],
          "policies":[{"name":"link","pattern":"","definition":{"federation-upstream-set":"all"}},
                      {"name":"both","pattern":"","definition":{"federation-upstream":"a","max-length":3}}],
-         "queues":[{"name":"log","arguments":{"x-queue-type":"stream"}},{"name":"jobs"}],
+         "queues":[{"name":"log","arguments":{"x-queue-type":"rabbit_mqtt_qos0_queue"}},{"name":"jobs"}],
          "exchanges":[{"name":"hash","type":"x-consistent-hash"}],
          "bindings":[{"source":"amq.topic","destination":"log"},{"source":"hash","destination":"jobs"},
                      {"source":"amq.rabbitmq.trace","destination":"jobs"},{"source":"amq.topic","destination":"jobs"}]}
