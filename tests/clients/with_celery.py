@@ -1,9 +1,11 @@
-"""Runs tasks with Celery while the leader is killed: retries, a later start, and a chord."""
+"""Runs tasks with Celery while the leader is killed: retries, a later start, a chord, and groups."""
 import os
 import subprocess
 import sys
 import tempfile
+import threading
 import time
+import urllib.request
 
 from celery import Celery, chord
 
@@ -39,7 +41,31 @@ def succeeds_later(self):
     return self.request.retries
 
 
+handled = []
+odd_group_is_done = threading.Event()
+
+
+@app.task
+def handle(number):
+    """Task 0 is slow: it ends only after the whole other group."""
+    assert number > 0 or odd_group_is_done.wait(20)
+    handled.append(number)
+    if number == 7:
+        odd_group_is_done.set()
+    return handled.index(number)
+
+
+def check_groups():
+    url = os.environ["RAFTMQ_URLS"].split()[0] + "/v1/policies/ordered"
+    policy = b'{"pattern": "celery", "settings": {"maxPerGroup": 1}}'
+    urllib.request.urlopen(urllib.request.Request(url, policy, {"Content-Type": "application/json"}, method="PUT")).close()
+    tasks = [handle.apply_async((number,), headers={"x-group-id": f"customer-{number % 2}"}) for number in range(8)]
+    places = [task.get(timeout=40) for task in tasks]
+    assert places == [4, 0, 5, 1, 6, 2, 7, 3], places
+
+
 def main():
+    check_groups()
     before = [double.delay(number) for number in range(50)]
     subprocess.run([os.path.join(os.path.dirname(os.path.abspath(__file__)), "kill-leader")], check=True)
     after = [double.delay(number) for number in range(50)]
