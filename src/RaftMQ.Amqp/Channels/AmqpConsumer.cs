@@ -60,7 +60,8 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>The memory of the consumer on this node, outside of the replicated state.</summary>
     public int Bytes =>
-        ObjectBytes + (Tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length + Arguments.Encoded.Length;
+        ObjectBytes + (Tag.Length * sizeof(char)) + EncodedTag.Length + Queue.Utf8.Length + Arguments.Encoded.Length
+        + Subscription.StreamBytes;
 
     /// <summary>Whether the client gets no more messages.</summary>
     public bool HasEnded => Channel.HasEnded;

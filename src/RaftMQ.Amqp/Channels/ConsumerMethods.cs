@@ -187,6 +187,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             Prefetch prefetch = consumer.UsePrefetchCount(PrefetchOfEach);
             await consumer.Subscription.StartAsync(
                 consumer.Queue, prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
+            channel.Memory.Add(consumer.Subscription.StreamBytes);
         }
         catch (ProblemException refused)
         {

@@ -17,6 +17,9 @@ public sealed class Settlements
     private const int MaxReceipts = 1_000;
     private const int KeptCapacity = 16;
 
+    /// <summary>The maximum number of cancelled named readers whose late acknowledgements are still stored.</summary>
+    private const int MaxStoppedCursors = 64;
+
     /// <summary>
     /// The pool of groups. A group keeps up to 16 KiB, and only a few of a node's channels need a group at the same time.
     /// </summary>
@@ -102,12 +105,14 @@ public sealed class Settlements
         Task.WhenAll(Interlocked.Exchange(ref _cursors, []).Values.Select(cursor => cursor.StopAsync()));
 
     /// <summary>
-    /// Returns the id for the receipts of a new cursor. A stopped cursor gets its late settlements only until this call, so the
-    /// table stays bounded. Only the reader of the connection calls this method.
+    /// Returns the id for the receipts of a new cursor. Forgets the stopped cursors that are no longer needed.
+    /// Only the reader of the connection calls this method.
     /// </summary>
     internal int Register(StreamCursor cursor)
     {
-        _cursors = _cursors.RemoveRange(_cursors.Where(each => each.Value.IsStopped).Select(each => each.Key));
+        ILookup<bool, int> isNeeded = _cursors.Where(each => each.Value.IsStopped)
+            .ToLookup(each => each.Value.IsNeededBeside(cursor), each => each.Key);
+        _cursors = _cursors.RemoveRange(isNeeded[false].Concat(isNeeded[true].Order().SkipLast(MaxStoppedCursors)));
         do
         {
             _lastCursor = (_lastCursor + 1) | int.MinValue;

@@ -13,6 +13,9 @@ namespace RaftMQ.Broker.Consumers;
 /// </summary>
 public sealed class Subscription
 {
+    /// <summary>The memory of a cursor with its tasks, in bytes.</summary>
+    private const int CursorBytes = 2_048;
+
     private readonly BrokerSession _session;
     private readonly IConsumer _consumer;
     private readonly Settlements _settlements;
@@ -28,6 +31,9 @@ public sealed class Subscription
 
     /// <summary>The id of the consumer within the run of this node.</summary>
     public uint Id => _target.Id;
+
+    /// <summary>The memory that <see cref="StartAsync"/> has added for reading a stream, in bytes; otherwise 0.</summary>
+    public int StreamBytes { get; private set; }
 
     /// <summary>Subscribes to a queue.</summary>
     /// <param name="priority">Consumers with a higher priority are served first.</param>
@@ -134,6 +140,7 @@ public sealed class Subscription
         {
             StreamCursor cursor = await _session.OpenCursorAsync(queue, subscribed, arguments, prefetch);
             _cursorId = _settlements.Register(cursor);
+            StreamBytes = CursorBytes + arguments.MemoryBytes;
             _target.Begin(cursor);
             _ = cursor.RunAsync(_consumer, arguments);
         }

@@ -126,6 +126,10 @@ public sealed partial class BrokerSession
         where T : IOperation =>
         SubmitWithRetryAsync(AsSender(QueueRequest.Of(operation) with { MayLinger = mayLinger }), cancelled);
 
+    /// <summary>Like <see cref="ExecuteWithRetryAsync"/>, but returns false instead of retrying.</summary>
+    internal async Task<bool> TryExecuteAsync<T>(T operation)
+        where T : IOperation => !MustRetry(await Node.SubmitAsync(AsSender(QueueRequest.Of(operation)), CancellationToken.None));
+
     private static bool MustRetry(in OperationResult result) =>
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
 

@@ -63,15 +63,15 @@ public sealed partial class BrokerSession
 
     /// <summary>
     /// Creates the cursor of a consumer that has just subscribed. A new named reader stores its start first, so that it misses
-    /// nothing if it fails before its first acknowledgement.
+    /// nothing if it fails before its first acknowledgement. The engine refuses a start after the end.
     /// </summary>
     internal async Task<StreamCursor> OpenCursorAsync(
         QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
     {
-        (long? stored, long start, long end) = ValueOf(await Node.ReadLocalAsync(Locate, Aborted))
+        (long? stored, long start) = ValueOf(await Node.ReadLocalAsync(Locate, Aborted))
             ?? throw Refused(new RequestResult { Refusal = Refusal.NoSuchQueue }, queue);
         StoreOffset? store = arguments.Reader is not { } reader ? null
-            : new StoreOffset(queue, reader, stored ?? Math.Min(start, end)) { QueueId = subscribed.QueueId };
+            : new StoreOffset(queue, reader, stored ?? start) { QueueId = subscribed.QueueId };
         if (store is { } first && stored is null)
         {
             await ExecuteAsync(first, $"{queue}");
@@ -79,10 +79,9 @@ public sealed partial class BrokerSession
 
         return new StreamCursor(this, subscribed.QueueId, stored ?? start, prefetch, store);
 
-        (long?, long, long)? Locate(QueueEngine state) => state.FindStream(subscribed.QueueId) is not { } stream ? null : (
+        (long?, long)? Locate(QueueEngine state) => state.FindStream(subscribed.QueueId) is not { } stream ? null : (
             StoredIn(stream, arguments.Reader),
-            Math.Max(arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state)), stream.FirstOffset),
-            stream.NextOffset);
+            Math.Max(arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state)), stream.FirstOffset));
     }
 
     /// <summary>

@@ -15,9 +15,13 @@ public sealed record StreamArguments
     private const string Tracking = "x-stream-automatic-offset-tracking";
     private const string Priority = "x-priority";
     private const int MaxFilterValues = 1_000;
+    private const int FilterValueBytes = 64;
 
     /// <summary>All new messages, and no stored offset.</summary>
     public static StreamArguments None { get; } = new();
+
+    /// <summary>The memory of the decoded filter, in bytes.</summary>
+    public int MemoryBytes => Values?.Sum(value => FilterValueBytes + value.Bytes.Length) ?? 0;
 
     internal StreamStart Start { get; private init; }
 

@@ -26,17 +26,18 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     /// <summary>The offset of the next message to look at.</summary>
     private long _offset = start;
 
-    /// <summary>The next offset of the stream at the last read. A reader may start after it, but cannot store more.</summary>
-    private long _end = stored?.Offset ?? 0;
-
     /// <summary>The lowest offset that the client has given back, or has never seen. The stored offset never passes it.</summary>
     private long _firstReturned = long.MaxValue;
-    private StoreOffset? _stored = stored;
+
+    /// <summary>The offset of the latest request to store it; null if that request has failed.</summary>
+    private long? _storedOffset = stored?.Offset;
     private Task _storing = Task.CompletedTask;
     private bool _isStoreScheduled;
 
     /// <summary>Whether the cursor delivers no more messages. It still accepts settlements.</summary>
     public bool IsStopped { get; private set; }
+
+    private (uint Stream, Utf8Text? Reader) Name => (stream, stored?.Reader);
 
     /// <summary>How many more messages the consumer may get now.</summary>
     private int Space => _prefetch.Messages - (_prefetch.IsMetered ? 0 : _unsettled.Count);
@@ -107,14 +108,34 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     {
         lock (_gate)
         {
-            long needed = Math.Min(Math.Min(_offset, _end), _unsettled.Append(_firstReturned).Min());
-            if (_stored is { } last && needed > last.Offset)
+            long needed = Math.Min(_offset, _unsettled.Append(_firstReturned).Min());
+            if (stored is { } store && needed != _storedOffset)
             {
-                _stored = last with { Offset = needed };
-                _storing = session.ExecuteWithRetryAsync(_stored.Value);
+                _storedOffset = needed;
+                _storing = SubmitAsync(store with { Offset = needed });
             }
 
             return _storing;
+        }
+    }
+
+    /// <summary>
+    /// Whether late acknowledgements can still move the stored offset, and <paramref name="next"/> does not own that offset.
+    /// </summary>
+    public bool IsNeededBeside(StreamCursor next)
+    {
+        lock (_gate)
+        {
+            return stored is not null && _unsettled.Count > 0 && Name != next.Name;
+        }
+    }
+
+    /// <summary>A retry stores the current offset. Repeating this request could overwrite a newer offset.</summary>
+    private async Task SubmitAsync(StoreOffset store)
+    {
+        if (!await session.TryExecuteAsync(store))
+        {
+            Change(() => _storedOffset = null);
         }
     }
 
@@ -163,7 +184,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     {
         lock (_gate)
         {
-            (_offset, _end) = (page.Next, page.End);
+            _offset = page.Next;
             foreach (Delivery delivery in page.Deliveries)
             {
                 if (IsStopped || Space <= 0)
@@ -201,7 +222,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
             _unsettled.TrimExcess();
         }
 
-        if (_stored is not null && !_isStoreScheduled)
+        if (stored is not null && !_isStoreScheduled)
         {
             _isStoreScheduled = true;
             _ = StoreLaterAsync();

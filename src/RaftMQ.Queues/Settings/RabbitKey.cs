@@ -167,8 +167,8 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
     };
 
     internal static readonly KeyValues Age = new(
-        "a number from 1 and one of the units Y, M, D, h, m and s",
-        value => value is string text && Interval.ParseMs(text) is not null,
+        "a number from 1 and one of the units Y, M, D, h, m and s, up to 10Y",
+        value => value is string text && Interval.ParseMs(text) <= EngineLimits.MaxDelayMs,
         value => Interval.ParseMs((string)value!),
         ms => $"{Math.Max((ms + 999) / 1_000, 1)}s");
 

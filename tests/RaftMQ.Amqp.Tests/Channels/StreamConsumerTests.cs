@@ -117,6 +117,32 @@ public sealed class StreamConsumerTests : ChannelTest
     }
 
     [Fact]
+    public async Task A_late_acknowledgement_of_a_cancelled_reader_is_stored_although_the_first_attempt_fails()
+    {
+        await AppendAsync(5);
+        await ConsumeAsync("s", "c", _first, _named);
+        await WhenDeliveredAsync(5);
+        await Channel.BasicCancelAsync("c");
+        await ConsumeAsync("s", "other");
+
+        Cluster.Queues.IsRefusing = true;
+        await Channel.BasicAckAsync(5, multiple: true);
+        await TestCluster.EventuallyAsync(() => Cluster.Queues.Refused > 0);
+        Cluster.Queues.IsRefusing = false;
+
+        await TestCluster.EventuallyAsync(() => StoredOffset() == 5);
+    }
+
+    [Fact]
+    public async Task An_age_or_a_start_that_cannot_be_stored_is_refused_and_not_cut()
+    {
+        await AppendAsync(5);
+
+        (await RefusalAsync(DeclareAsync("t", ("x-queue-type", "stream"), ("x-max-age", "11Y")))).ShouldMatch("^406 .*10Y");
+        (await RefusalAsync(ConsumeAsync("s", "c", ("x-stream-offset", 6), _named))).ShouldMatch("^406 .*0 to 5");
+    }
+
+    [Fact]
     public async Task A_new_named_reader_has_stored_its_start_when_it_has_subscribed()
     {
         await AppendAsync(5);

@@ -95,7 +95,7 @@ public sealed class OpenApiTests : IAsyncLifetime
             }
         }
 
-        compared.ShouldBe(10);
+        compared.ShouldBe(12);
     }
 
     [Fact]

@@ -39,6 +39,7 @@ public sealed partial class RoutePermissionTests
         ["kind"] = "q",
         ["key"] = "k",
         ["policy"] = "short",
+        ["reader"] = "audit",
         ["binding"] = "1",
         ["user"] = "somebody",
         ["node"] = "2",
@@ -111,6 +112,8 @@ public sealed partial class RoutePermissionTests
         http.Node.Backup = [[1, 2, 3]];
         await http.Put("/v1/vhosts/other");
         await http.Put("/v1/queues/jobs");
+        await http.Put("/v1/queues/history", """{"stream": true}""");
+        await http.Put("/v1/queues/history/offsets/audit", """{"offset": 0}""");
         await http.Put("/v1/exchanges/events", """{"type": "direct"}""");
         await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
         await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
@@ -152,7 +155,7 @@ public sealed partial class RoutePermissionTests
             "guest" => node.As("guest", "guest"),
             _ => _tokens.TryGetValue(credential, out string? token) ? node.With(token) : node.As(credential),
         };
-        string[] parts = Fill(route).Split(' ');
+        string[] parts = Fill(QueueOfStreamRoute().Replace(route, "history")).Split(' ');
         return http.Send(new HttpMethod(parts[0]), parts[1], ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
 
         string Fill(string text) => Parameter().Replace(text, match => _values[match.Groups[1].Value]);
@@ -160,4 +163,7 @@ public sealed partial class RoutePermissionTests
 
     [GeneratedRegex(@"\{(\w+)\}")]
     private static partial Regex Parameter();
+
+    [GeneratedRegex(@"\{queue\}(?=/read|/offsets)")]
+    private static partial Regex QueueOfStreamRoute();
 }

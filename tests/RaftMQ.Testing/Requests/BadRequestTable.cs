@@ -262,7 +262,7 @@ public static class BadRequestTable
         Queue("DELETE", "?ifEmtpy=true", "", Reason.UnknownField, "ifEmpty, ifUnused"),
         Queue("DELETE", "?ifEmpty=yes", "", Reason.BadValue, "true, false"),
         Queue("DELETE", "?ifEmpty=true&ifEmpty=true", "", Reason.BadValue, "2 times"),
-        Queue("GET", "/messages?state=lost", "", Reason.BadValue, "ready, held, delayed, parked"),
+        Queue("GET", "/messages?state=lost", "", Reason.BadValue, "ready, held, delayed, blocked, blocking, parked"),
         Queue("GET", "/messages?limit=101", "", Reason.BadValue, "from 1 to 100"),
         Queue("PATCH", "", "{}", Reason.MissingField, "changes nothing"),
         Queue("PATCH", "", """{"retryFactor":11}""", Reason.BadValue, "from 1 to 10"),
