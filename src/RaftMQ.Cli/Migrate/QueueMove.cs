@@ -164,12 +164,18 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         return counts;
     }
 
-    /// <returns>Whether the queue exists at the target.</returns>
+    /// <returns>Whether the queue exists at the target, and is no stream.</returns>
     private async Task<bool> ReadTargetAsync()
     {
         string path = $"v1/queues/{Uri.EscapeDataString(queue.Name)}?vhost={Uri.EscapeDataString(targetHost)}";
         if (await context.Target.GetAsync(path, CancellationToken.None) is not { } state || state["settings"] is not { } settings)
         {
+            return false;
+        }
+
+        if ((bool?)settings["stream"] == true)
+        {
+            _failure = "its queue at the target is a stream, whose consumers would skip the messages; delete that stream";
             return false;
         }
 
@@ -206,7 +212,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
         if (!await ReadTargetAsync())
         {
-            _failure = "the queue does not exist at the target";
+            _failure ??= "the queue does not exist at the target";
             return;
         }
 

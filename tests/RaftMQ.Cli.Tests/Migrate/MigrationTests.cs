@@ -180,6 +180,19 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _target.TakeAllAsync("jobs")).ShouldBe(["old", "0", "1"]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Messages_do_not_move_into_a_stream(bool isDryRun)
+    {
+        await _source.FillAsync("jobs", Numbers(3));
+        await _target.SendAsync("PUT", "v1/queues/jobs", """{"stream":true}""");
+
+        (await RunAsync(new() { IsDryRun = isDryRun })).Left.ShouldHaveSingleItem().Why.ShouldContain("is a stream");
+
+        (await _source.CountAsync("jobs", "ready"), await _target.CountAsync("jobs", "nextOffset")).ShouldBe((3, 0));
+    }
+
     [Fact]
     public async Task Messages_that_cannot_move_are_named()
     {

@@ -76,7 +76,9 @@ public sealed class StreamEndpointsTests
         await service.Put("/v1/queues/jobs", """{"maxPerGroup":1}""");
         string before = await DescribeAsync();
 
-        Reply refused = await service.Send(new HttpMethod(request.Split(' ')[0]), "/v1/" + request.Split(' ')[1], body);
+        Reply refused = await service.Send(
+            new HttpMethod(request.Split(' ')[0]), "/v1/" + request.Split(' ')[1], body,
+            cancellation: TestContext.Current.CancellationToken);
 
         refused.Status.ShouldBe(status, refused.Body);
         refused.Detail.ShouldContain(advice);
