@@ -108,6 +108,11 @@ public static class Outcomes
         {
             Queue = queue,
         },
+        Refusal.SettingsDiffer when reply.Setting == QueueSetting.Stream => OfTheQueue(
+            Reason.SettingsDiffer, queue, reply, $"\"{queue}\" is {(reply.Limit == 0 ? "not a" : "a")} stream") with
+        {
+            Advice = "this cannot change: create another queue",
+        },
         Refusal.SettingsDiffer => OfTheQueue(
             Reason.SettingsDiffer, queue, reply,
             $"the setting {SettingText.NameOf(reply.Setting)} of \"{queue}\" is "
@@ -159,8 +164,8 @@ public static class Outcomes
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
         Refusal.InvalidGroup => Problem.Of(
             Reason.BadValue, $"the header {MessageGroup.Header} names no group", "use a text of 1 to 255 bytes, not a number"),
-        Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\"") { Queue = queue },
-        Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\"") { Queue = queue },
+        Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\" is a stream") { Queue = queue },
+        Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\" is an ordinary queue") { Queue = queue },
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(
             Reason.BadValue, $"the offset is after the end of \"{queue}\"", $"use 0 to {reply.Limit}"),

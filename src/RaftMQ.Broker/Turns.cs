@@ -67,6 +67,13 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
+    /// <summary>Waits for a place, which is free again when the result is disposed.</summary>
+    internal async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
+    {
+        await EnterAsync(name, cancellation);
+        return new Place(this, name);
+    }
+
     private bool MayEnter(User user) => user.Waiting.Count > 0 && user.Inside < placesOfUser;
 
     private void Admit()
@@ -86,6 +93,11 @@ public sealed class Turns(int places, int placesOfUser)
         {
             _users.Remove(name);
         }
+    }
+
+    private sealed class Place(Turns turns, string name) : IDisposable
+    {
+        public void Dispose() => turns.Leave(name);
     }
 
     private sealed class User

@@ -128,7 +128,8 @@ public sealed partial class BrokerSession
 
     /// <summary>Like <see cref="ExecuteWithRetryAsync"/>, but returns false instead of retrying.</summary>
     internal async Task<bool> TryExecuteAsync<T>(T operation)
-        where T : IOperation => !MustRetry(await Node.SubmitAsync(AsSender(QueueRequest.Of(operation)), CancellationToken.None));
+        where T : IOperation =>
+        !MustRetry(await Node.SubmitAsync(AsSender(QueueRequest.Of(operation)), consumer: null, CancellationToken.None));
 
     private static bool MustRetry(in OperationResult result) =>
         result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);

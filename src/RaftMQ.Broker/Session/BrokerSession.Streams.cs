@@ -13,6 +13,9 @@ namespace RaftMQ.Broker;
 // never wrong.
 public sealed partial class BrokerSession
 {
+    /// <summary>Limits the reads of this connection's cursors, so that many cursors do not starve other connections.</summary>
+    private Turns? _pageReads;
+
     /// <summary>Reads messages of a stream, at most 1 MiB or one larger message. Needs the read permission.</summary>
     /// <exception cref="ProblemException">The queue is no stream, or the start is after its end.</exception>
     public async Task<StreamMessages> ReadStreamAsync(QueueName queue, ReadOptions options)
@@ -93,10 +96,11 @@ public sealed partial class BrokerSession
         uint stream, long offset, int maxMessages, StreamArguments arguments, CancellationToken stopped)
     {
         (StreamPage? page, string user) = (null, Caller.Login.User);
+        Turns ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new Turns(places: 4, placesOfUser: 4));
         while (true)
         {
-            await _broker.StreamReads.EnterAsync(user, stopped);
-            try
+            using (await ofConnection.TakeAsync(user, stopped))
+            using (await _broker.StreamReads.TakeAsync(user, stopped))
             {
                 if ((await Node.ReadMessagesAsync(FindToFilter, isLocal: true, stopped)).Value is { } loaded)
                 {
@@ -106,10 +110,6 @@ public sealed partial class BrokerSession
                         Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
                     };
                 }
-            }
-            finally
-            {
-                _broker.StreamReads.Leave(user);
             }
 
             await Task.Delay(_retryInterval, stopped);

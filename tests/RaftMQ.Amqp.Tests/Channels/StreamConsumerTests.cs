@@ -169,6 +169,26 @@ public sealed class StreamConsumerTests : ChannelTest
     }
 
     [Fact]
+    public async Task Many_slow_readers_of_one_connection_do_not_stop_another_connection_of_the_same_user()
+    {
+        await AppendAsync(1);
+        var slow = new TaskCompletionSource();
+        Cluster.Queues.BeforeLoad = () => slow.Task;
+        await using IConnection greedy = await Cluster.ConnectAsync();
+        IChannel channel = await greedy.CreateChannelAsync();
+        for (int i = 0; i < 30; i++)
+        {
+            await channel.BasicConsumeAsync("s", autoAck: false, new AsyncEventingBasicConsumer(channel));
+        }
+
+        Cluster.Queues.BeforeLoad = () => Task.CompletedTask;
+        await ConsumeAsync("s", "c", _first);
+
+        await WhenDeliveredAsync(1);
+        slow.SetResult();
+    }
+
+    [Fact]
     public async Task The_consumer_of_a_deleted_stream_gets_nothing_from_a_new_stream()
     {
         await AppendAsync(0);
