@@ -38,6 +38,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
 
     /// <summary>The publisher waits while so many messages are not done.</summary>
     private volatile int _maxLag = Groups * Burst;
+    private int _requests;
 
     [CiFact]
     public async Task Failing_workers_accept_all_messages_of_each_group_in_publish_order()
@@ -45,11 +46,12 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
         await _cluster.StartAllAsync();
         await SendAsync(HttpMethod.Put, "", new { maxPerGroup = 1, maxFailures = 0, retryDelayMs = 10 });
         Task publishing = Start(PublishAsync());
+        int deliveries = 0;
         int[] failures = new int[_cluster.Nodes.Count];
         _clients.AddRange(_cluster.Nodes.Select(node => ConsumeAsync(node.Id, [], async (channel, delivery) =>
         {
             await RequireTurnAsync(channel, delivery.Number);
-            if (Random.Shared.Next(10) == 0)
+            if (Interlocked.Increment(ref deliveries) % 10 == 0)
             {
                 failures[node.Id - 1]++;
                 await channel.BasicRejectAsync(delivery.Tag, requeue: true);
@@ -234,7 +236,7 @@ public sealed class GroupAndStreamKillTests : IAsyncDisposable
                 try
                 {
                     using JsonContent? content = body is null ? null : JsonContent.Create(body);
-                    NodeClient node = _cluster.Nodes[Random.Shared.Next(_cluster.Nodes.Count)];
+                    NodeClient node = _cluster.Nodes[Interlocked.Increment(ref _requests) % _cluster.Nodes.Count];
                     response = await node.SendAsync(method, $"/v1/queues/{Queue}{path}", content, key);
                     return response.IsDone;
                 }

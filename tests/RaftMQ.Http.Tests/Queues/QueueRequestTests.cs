@@ -58,7 +58,8 @@ public sealed class QueueRequestTests
             + ""","retryFactor":2,"maxRetryDelayMs":600000,"timeToLiveMs":null,"maxPriority":0,"singleActiveConsumer":false"""
             + ""","autoDelete":false,"expiresUnusedMs":0,"deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null"""
             + ""","overflow":"reject",""");
-        reply.Body.ShouldEndWith(""","deadLetterQueue":null,"deadLetterExchange":null,"deadLetterRoutingKey":null},"blocked":0}""");
+        reply.Body.ShouldEndWith(
+            ""","deadLetterQueue":null,"deadLetterExchange":null,"deadLetterRoutingKey":null},"blocked":0}""");
         reply.Header(HeaderNames.Index).ShouldBe("4", "the index of the state that was read");
     }
 

@@ -43,7 +43,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
 
     public static IReadOnlyList<AllowedDifference> OfStreams { get; } =
     [
-        new("retention", "stronger: it is exact"),
+        new("retention", "stronger: it is exact; an age above ten years is refused loudly", RefusesLongAge),
         new("starts and filters", "stronger: they are exact"),
         new("properties of a delivery", "stronger: nothing is lost", KeepsProperties) { EndsProgram = false },
         new("counts", "stronger: they are exact", CountsDeletedMessages) { EndsProgram = false },

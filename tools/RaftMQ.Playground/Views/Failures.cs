@@ -47,6 +47,7 @@ internal static class Failures
         "I22" => "Every client gets a response, and no unexpected exception occurs",
         "I24" => "The cluster version rises only when all members support the new version",
         "I25" => "A node stops serving before others get the messages of its consumers",
+        "I26" => "Groups keep their order, and all nodes read the same stream",
         _ => null,
     };
 }
