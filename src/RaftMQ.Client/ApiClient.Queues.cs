@@ -23,6 +23,10 @@ public sealed partial class ApiClient
     public Task<ApiReply<QueueResponse>> GetQueueAsync(string queue, CancellationToken cancellation) =>
         SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}"), cancellation);
 
+    /// <summary>Like <see cref="GetQueueAsync"/>, with <see cref="QueueResponse.Diagnosis"/>.</summary>
+    public Task<ApiReply<QueueResponse>> DiagnoseQueueAsync(string queue, CancellationToken cancellation) =>
+        SendAsync<QueueResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}?diagnose=true"), cancellation);
+
     /// <summary>Changes the named settings of a queue.</summary>
     public Task<ApiReply<ChangeQueueResponse>> ChangeQueueAsync(
         string queue, JsonObject settings, CancellationToken cancellation) =>

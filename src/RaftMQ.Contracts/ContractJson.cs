@@ -34,6 +34,8 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(TransactionRequest))]
 [JsonSerializable(typeof(CreateExchangeRequest))]
 [JsonSerializable(typeof(CreateExchangeResponse))]
+[JsonSerializable(typeof(RouteRequest))]
+[JsonSerializable(typeof(RouteResponse))]
 [JsonSerializable(typeof(ExchangeListResponse))]
 [JsonSerializable(typeof(DeleteExchangeResponse))]
 [JsonSerializable(typeof(CreateBindingRequest))]

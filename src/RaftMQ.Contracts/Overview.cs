@@ -100,9 +100,23 @@ public sealed record QueueOverview(string Queue, string Vhost, long TimeMs, Over
 /// <param name="Reason">stopping, not-authenticated or not-permitted.</param>
 public sealed record StreamEnd(string Reason);
 
+/// <summary>The node's samples of the last hour, the oldest first.</summary>
+/// <param name="Overview">The sums over the virtual hosts that the user may see.</param>
+/// <param name="Queue">Empty unless the request names a queue that exists.</param>
+public sealed record OverviewHistory(IReadOnlyList<HistoryPoint> Overview, IReadOnlyList<HistoryPoint> Queue);
+
+/// <summary>One sample.</summary>
+/// <param name="TimeMs">In milliseconds since 1970.</param>
+/// <param name="Rates">The averages since the previous sample; null for the first one.</param>
+public sealed record HistoryPoint(long TimeMs, StateTotals Totals, OverviewRates? Rates);
+
+/// <summary>The number of messages in each state.</summary>
+public sealed record StateTotals(long Ready, long Held, long Delayed, long Blocked, long Parked);
+
 /// <summary>Source-generated JSON for the overview and its events.</summary>
 [JsonSerializable(typeof(Overview))]
 [JsonSerializable(typeof(QueueOverview))]
 [JsonSerializable(typeof(StreamEnd))]
+[JsonSerializable(typeof(OverviewHistory))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true)]
 public sealed partial class OverviewJson : JsonSerializerContext;

@@ -36,7 +36,7 @@ public readonly record struct MessageCounts
     public long Total => Ready + Held + Delayed + Blocked + Parked;
 
     /// <summary>The messages as RabbitMQ's tools see them: blocked messages are ready.</summary>
-    public Depth Depth => new(Ready + Blocked, Held, Parked);
+    public Depth Depth => new(Ready + Blocked, Held, Parked) { Blocked = Blocked, Delayed = Delayed };
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Routing;
 using RaftMQ.Queues.Rules;
 using RaftMQ.Queues.Snapshots;
 using RaftMQ.Queues.State;
@@ -390,6 +391,18 @@ public sealed partial class QueueEngine
 
     /// <summary>The exchange with this name, or null.</summary>
     public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) => _state.Topology.Find(virtualHost, name)?.ToInfo();
+
+    /// <summary>The queues that a publish would reach, by id. Changes nothing.</summary>
+    /// <param name="properties">The properties of the message, in AMQP's encoding.</param>
+    /// <returns>The refusal if the exchange is missing or the search exceeds the work of a request.</returns>
+    public (QueueName[] Queues, Refusal Refusal) FindRoute(
+        uint virtualHost, Utf8Text exchange, Utf8Text routingKey, ReadOnlyMemory<byte> properties)
+    {
+        List<Queue> queues = [];
+        Route route = new Router(_state).Find(new(virtualHost, exchange, routingKey, properties, HasMoreKeys: false), queues);
+        return ([.. queues.Select(queue => queue.Name)], !route.HasExchange ? Refusal.NoSuchExchange
+            : route.Steps > _state.Limits.MaxWorkPerRequest ? Refusal.TooMuchWork : Refusal.None);
+    }
 
     /// <summary>All bindings, in the order of their creation. Apply no entry while you enumerate.</summary>
     public IEnumerable<BindingInfo> Bindings() =>

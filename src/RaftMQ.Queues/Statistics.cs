@@ -52,17 +52,27 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
     public bool HasFreeConsumer { get; init; }
 }
 
-/// <summary>An amount for each state of messages, without the delayed messages.</summary>
+/// <summary>An amount for each state of messages, as RabbitMQ counts them.</summary>
 /// <param name="Ready">The amount for messages that can be received, including isolated messages.</param>
 /// <param name="Held">The amount for messages that a client holds.</param>
 /// <param name="Parked">The amount for messages that wait for a redrive.</param>
 public readonly record struct Depth(long Ready, long Held, long Parked)
 {
+    /// <summary>The part of <see cref="Ready"/> that waits for its group. Only set for numbers of messages.</summary>
+    public long Blocked { get; init; }
+
+    /// <summary>The delayed messages, which <see cref="Total"/> leaves out. Only set for numbers of messages.</summary>
+    public long Delayed { get; init; }
+
     /// <summary>The sum of the three states.</summary>
     public long Total => Ready + Held + Parked;
 
     /// <summary>The sum for each state.</summary>
-    public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked);
+    public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked)
+    {
+        Blocked = Blocked + other.Blocked,
+        Delayed = Delayed + other.Delayed,
+    };
 }
 
 /// <summary>The counters of an exchange that clients have published to.</summary>

@@ -42,7 +42,11 @@ public sealed record ClientList(IReadOnlyList<ConnectionDetails> Connections, IR
 public sealed record ConnectionDetails(
     uint Node, string Name, string VirtualHost, string User, string Mechanism, bool IsEncrypted, string Host, int Port,
     string PeerHost, int PeerPort, long ConnectedMs, int HeartbeatSeconds, int MaxFrameBytes, int ChannelCount,
-    ReadOnlyMemory<byte> Properties, List<ChannelDetails> Channels);
+    ReadOnlyMemory<byte> Properties, List<ChannelDetails> Channels)
+{
+    /// <summary>The name that the client has given its connection; null for none.</summary>
+    public string? ClientName { get; init; }
+}
 
 /// <summary>An AMQP channel.</summary>
 /// <param name="Prefetch">The prefetch count for each consumer; 0 for none.</param>

@@ -182,7 +182,7 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             if (query.Queue is null || connection.Channels.Count > 0)
             {
                 _connections.Add(connection);
-                _bytes += ConnectionBytes + (2 * connection.Properties.Length);
+                _bytes += ConnectionBytes + (2 * (connection.Properties.Length + (connection.ClientName?.Length ?? 0)));
             }
 
             return _next is null;
@@ -244,6 +244,9 @@ internal sealed class NodeClients(IQueueService queues, ClientDirectory clients,
             node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
             $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
             client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, client.Channels.Count,
-            query.Depth == ClientDepth.Connections ? client.Properties.Encoded : default, []);
+            query.Depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
+        {
+            ClientName = NodeConnections.PropertyOf(client, "connection_name"u8),
+        };
     }
 }

@@ -135,7 +135,7 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
             use.Held, client.PublishesWithoutConfirms);
     }
 
-    private static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
+    internal static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
     {
         foreach (Field field in client.Properties)
         {

@@ -3,7 +3,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Broker.History;
 
 /// <summary>
-/// A number that the history records. All figures except the three lengths are counters. The figures that most subjects have come
+/// A number that the history records. All figures except the five lengths are counters. The figures that most subjects have come
 /// first, because a sample does not store zeros at its end.
 /// </summary>
 public enum Figure
@@ -46,6 +46,12 @@ public enum Figure
 
     /// <summary>See <see cref="DeliveryCounters.Redelivered"/>.</summary>
     Redelivered,
+
+    /// <summary>See <see cref="Depth.Delayed"/>.</summary>
+    Delayed,
+
+    /// <summary>See <see cref="Depth.Blocked"/>.</summary>
+    Blocked,
 
     /// <summary>See <see cref="HostCounters.Dropped"/>.</summary>
     Dropped,
@@ -139,6 +145,7 @@ internal readonly struct Figures
             (Figure.Acknowledged, accepted - deliveries.AutoAccepted), (Figure.Pushed, deliveries.Pushed),
             (Figure.PushedAutoAck, deliveries.PushedAutoAck), (Figure.Pulled, deliveries.Pulled),
             (Figure.PulledAutoAck, deliveries.PulledAutoAck), (Figure.Redelivered, deliveries.Redelivered),
+            (Figure.Delayed, messages.Delayed), (Figure.Blocked, messages.Blocked),
             (Figure.Published, host.Published), (Figure.Dropped, host.Dropped), (Figure.Returned, host.Returned),
             (Figure.QueuesCreated, host.QueuesCreated), (Figure.QueuesDeleted, host.QueuesDeleted));
 }

@@ -1,3 +1,4 @@
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Broker.History;
@@ -110,6 +111,38 @@ public sealed class Trend
             due = before + step;
             yield return (moment.UnixMs, value);
         }
+    }
+
+    /// <summary>The counts and rates at all samples, the oldest first.</summary>
+    internal List<HistoryPoint> Points()
+    {
+        List<HistoryPoint> points = [];
+        (Moment Moment, Figures[] Parts)? previous = null;
+        foreach (Moment moment in _view.Moments.SkipWhile(each => At(each, Figure.Messages) is null))
+        {
+            Figures[] parts = [.. _parts.Select(part => Samples.At(part.Series!, moment)!.Value)];
+            var totals = new StateTotals(
+                Sum(Figure.Ready) - Sum(Figure.Blocked), Sum(Figure.Held), Sum(Figure.Delayed), Sum(Figure.Blocked),
+                Sum(Figure.Messages) - Sum(Figure.Ready) - Sum(Figure.Held));
+            points.Add(new HistoryPoint(
+                moment.UnixMs, totals,
+                previous is null ? null : new(Rate(Figure.Enqueued), Rate(Figure.Delivered), Rate(Figure.Accepted))));
+            previous = (moment, parts);
+
+            long Sum(Figure figure) => parts.Sum(part => part[figure]);
+
+            double Rate(Figure figure) => Rounded((Sum(figure) - previous.Value.Parts.Sum(part => part[figure]))
+                / (_view.AgeOf(previous.Value.Moment) - _view.AgeOf(moment)).TotalSeconds);
+        }
+
+        return points;
+    }
+
+    /// <summary>At most <paramref name="count"/> samples at about equal distances, and then the current value.</summary>
+    internal long[] OutlineOf(Figure figure, int count)
+    {
+        TimeSpan age = _view.Moments is [var first, ..] ? _view.AgeOf(first) : default;
+        return [.. SamplesOf(figure, age, age / count).Take(count).Reverse().Select(sample => sample.Value), this[figure]];
     }
 
     /// <summary>Rounds a rate to one decimal place. A small rate keeps more digits, because 0 means no traffic.</summary>

@@ -31,6 +31,18 @@ public sealed partial class BrokerSession
         return await ReadAsync(state => state.FindExchange(virtualHost, name));
     }
 
+    /// <summary>The queues that a message would reach. Whoever may see the bindings may ask.</summary>
+    /// <param name="properties">The properties of the message, in AMQP's encoding.</param>
+    public async Task<QueueName[]> FindRouteAsync(uint virtualHost, Utf8Text exchange, Utf8Text routingKey, byte[] properties)
+    {
+        await RequireVisibleAsync(virtualHost);
+        (QueueName[] queues, Refusal refusal) =
+            await ScanAsync(state => state.FindRoute(virtualHost, exchange, routingKey, properties));
+        return refusal == Refusal.None ? queues
+            : refusal == Refusal.NoSuchExchange ? throw new ProblemException(Outcomes.NoSuchExchange($"{exchange}"))
+            : throw Refused(new RequestResult { Refusal = refusal, Limit = Limits.MaxWorkPerRequest }, default);
+    }
+
     /// <summary>The exchanges of a virtual host; null means all visible virtual hosts. Omits the default exchange.</summary>
     public Task<ExchangeInfo[]> ListExchangesAsync(uint? virtualHost) =>
         ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);

@@ -243,4 +243,11 @@ public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUn
 public sealed record QueueWithPolicies(QueueInfo Queue, Policy? Policy, Policy? OperatorPolicy, QueueStatistics Statistics);
 
 /// <summary>A consumer, and the id of the node that its client is connected to.</summary>
-public readonly record struct ListedConsumer(ConsumerInfo Consumer, uint Node);
+public readonly record struct ListedConsumer(ConsumerInfo Consumer, uint Node)
+{
+    /// <summary>The session of the consumer's connection, as in a list of connections.</summary>
+    public string Session => $"{Node}-{(uint)Consumer.Session}";
+
+    /// <summary>The name and the address of the client; null if its node was not asked, or has not responded.</summary>
+    public string? Client { get; init; }
+}

@@ -1,5 +1,7 @@
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.History;
+using RaftMQ.Broker.Status;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
@@ -26,6 +28,42 @@ public sealed partial class BrokerSession
     {
         await _broker.History.WaitForRatesAsync(Aborted);
         return (await read(this), _broker.History.View());
+    }
+
+    /// <summary>Says what a queue is doing, and names the consumers that it waits for.</summary>
+    /// <exception cref="ProblemException">The queue does not exist.</exception>
+    public async Task<(QueueInfo Queue, QueueDiagnosis Diagnosis)> DiagnoseAsync(QueueName queue)
+    {
+        await RequireVisibleAsync(queue.VirtualHost);
+        await _broker.History.WaitForRatesAsync(Aborted);
+        QueueCondition condition = await ReadAsync(state => ConditionOf(state, queue))
+            ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+        return (condition.Info, condition.Diagnose(
+            condition.WaitsForConsumers ? (await ListNamedConsumersAsync(queue, FewConsumers)).Items : []));
+    }
+
+    /// <summary>Says what the queues of one page are doing, without asking other nodes. Leaves out deleted queues.</summary>
+    public async Task<IEnumerable<(QueueInfo Queue, QueueDiagnosis Diagnosis)>> DiagnoseAsync(IEnumerable<QueueName> queues)
+    {
+        QueueName[] visible = [.. queues.Where(queue => Caller.MaySee(queue.VirtualHost))];
+        await _broker.History.WaitForRatesAsync(Aborted);
+        QueueCondition?[] found = await ScanAsync(state => Array.ConvertAll(visible, queue => ConditionOf(state, queue)));
+        return found.OfType<QueueCondition>().Select(condition => (condition.Info, condition.Diagnose([])));
+    }
+
+    /// <summary>Lists the consumers of a queue, and asks their nodes for <see cref="ListedConsumer.Client"/>.</summary>
+    public async Task<ListPage<ListedConsumer>> ListNamedConsumersAsync(QueueName queue, int limit)
+    {
+        ListPage<ListedConsumer> page = await ListConsumersAsync(queue, limit);
+        ClientList clients = await FindQueueAsync(queue) is { } found ? await ListConsumerDetailsAsync(found) : new([], []);
+        ILookup<(uint, uint), string> names = (
+            from client in clients.Connections
+            from consumer in client.Channels.SelectMany(channel => channel.Consumers)
+            select (client.Node, consumer.Id, Name: $"{client.ClientName ?? consumer.Tag} at {client.Name.Split(" -> ")[0]}"))
+            .ToLookup(each => (each.Node, each.Id), each => each.Name);
+        return new(
+            [.. page.Items.Select(each => each with { Client = names[(each.Node, (uint)each.Consumer.Id)].FirstOrDefault() })],
+            page.Total);
     }
 
     /// <summary>The statistics of a virtual host; null means all virtual hosts that the client may see.</summary>
@@ -122,6 +160,9 @@ public sealed partial class BrokerSession
         await _broker.AllClients.CloseAsync(name, reason);
         return Done;
     });
+
+    private QueueCondition? ConditionOf(QueueEngine state, QueueName queue) =>
+        state.FindQueue(queue) is { } info ? QueueCondition.Of(state, info, _broker.History.View(), NowMsOf(state)) : null;
 
     private Task<T> AskNodesAsync<T>(Func<ClusterClients, Task<T>> ask) =>
         _broker.AllClients.InTurnAsync(Caller.Login.User, ask, Aborted);

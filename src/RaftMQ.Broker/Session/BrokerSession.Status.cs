@@ -38,10 +38,12 @@ public sealed partial class BrokerSession
     /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
     /// <param name="queue">The name of a queue whose counts are also sent; null for none.</param>
     /// <param name="virtualHost">The name of the queue's virtual host.</param>
+    /// <param name="hasHistory">Whether the first event has the samples of the last hour.</param>
     /// <param name="send">Sends the events to the client. The data of each event is a record of RaftMQ.Contracts. Not called if
     /// the stream is refused.</param>
-    public Task WatchAsync(string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
-        _broker.Streams.WatchAsync(Caller, queue, virtualHost, send, Aborted);
+    public Task WatchAsync(
+        string? queue, string virtualHost, bool hasHistory, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
+        _broker.Streams.WatchAsync(Caller, queue, virtualHost, hasHistory, send, Aborted);
 
     /// <summary>All metrics except those of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
     public async Task<ReadOnlyMemory<byte>> GetMetricsAsync()

@@ -83,6 +83,8 @@ internal sealed class OverviewSample(long timeMs, ClusterSurvey cluster, NodeSta
 
     public bool IsStale => isHanging || !cluster.Own.IsCurrent;
 
+    public List<HistoryPoint> HistoryFor(Caller caller) => queues?.Sum(caller.MaySee).Trend.Points() ?? [];
+
     /// <summary>The part of the sample that a client may see.</summary>
     public Overview For(Caller caller)
     {

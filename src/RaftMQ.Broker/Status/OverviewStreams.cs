@@ -27,7 +27,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
     private readonly List<string> _users = [];
 
     public async Task WatchAsync(
-        Caller caller, string? queue, string virtualHost, Func<IAsyncEnumerable<SseItem<object>>, Task> send,
+        Caller caller, string? queue, string virtualHost, bool hasHistory, Func<IAsyncEnumerable<SseItem<object>>, Task> send,
         CancellationToken cancellation)
     {
         WatchedQueue? watched = queue is null ? null
@@ -35,7 +35,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         Admit(caller.Login.User, caller.Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
         try
         {
-            await send(EventsAsync(caller, watched, cancellation));
+            await send(EventsAsync(caller, watched, hasHistory, cancellation));
         }
         finally
         {
@@ -77,10 +77,16 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
     }
 
     private async IAsyncEnumerable<SseItem<object>> EventsAsync(
-        Caller caller, WatchedQueue? queue, [EnumeratorCancellation] CancellationToken cancellation)
+        Caller caller, WatchedQueue? queue, bool hasHistory, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, monitor.Draining);
         OverviewSample sample = await sampler.GetAsync();
+        if (hasHistory)
+        {
+            IReadOnlyList<HistoryPoint> ofQueue = queue is null ? [] : await queue.ReadHistoryAsync(history);
+            yield return new(new OverviewHistory(sample.HistoryFor(caller), ofQueue), "history");
+        }
+
         Reason? end;
         while ((end = WhyEnded(caller, queue)) is null)
         {
@@ -120,12 +126,17 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         /// queue does not exist.</returns>
         public async Task<QueueOverview?> ReadAsync(Sampler history, bool isStale)
         {
-            ReadResult<Reading?>? read = await reads.ReadAsync(engine => engine.FindQueue(name) is { } queue
-                ? new Reading(engine.CountsOf(name)!.Value, history.View().Of(engine.StatisticsOf(queue.Id)!.Value))
-                : null);
+            ReadResult<Reading?>? read = await reads.ReadAsync(engine => Read(engine, history));
             OverviewRates? rates = isStale ? null : read?.Value?.Rates;
             return read?.Outcome != RequestOutcome.Replied ? null : new QueueOverview(
                 name.ToString(), hostName, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), read.Value.Value?.Totals, rates);
         }
+
+        public async Task<List<HistoryPoint>> ReadHistoryAsync(Sampler history) =>
+            (await reads.ReadAsync(engine => Read(engine, history)))?.Value?.Trend.Points() ?? [];
+
+        private Reading? Read(QueueEngine engine, Sampler history) => engine.FindQueue(name) is { } queue
+            ? new Reading(engine.CountsOf(name)!.Value, history.View().Of(engine.StatisticsOf(queue.Id)!.Value))
+            : null;
     }
 }

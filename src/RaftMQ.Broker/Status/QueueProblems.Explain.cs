@@ -6,6 +6,8 @@ namespace RaftMQ.Broker.Status;
 // Explains one queue in detail. QueueProblems.cs finds the worst of all queues.
 public static partial class QueueProblems
 {
+    internal const string Unused = "the queue is empty: no message has reached it yet";
+
     private const int MaxBindings = 5;
     private const int MaxReaders = 5;
 
@@ -32,7 +34,7 @@ public static partial class QueueProblems
             Full(facts.Argument, info),
             Policy(facts),
         ];
-        return findings.OfType<string>();
+        return findings.Prepend(info.Diagnosis?.Text).OfType<string>().Distinct();
     }
 
     /// <summary>Where the settings send dead letters: to a queue, to an exchange, or nowhere.</summary>
@@ -127,7 +129,7 @@ public static partial class QueueProblems
 
     private static string Empty(QueueResponse info) => info switch
     {
-        { Published: 0 } => "the queue is empty: no message has reached it yet",
+        { Published: 0 } => Unused,
         { Expired: > 0 } => $"the queue is empty; {Plural.Of(info.Expired, "message")} removed after their time to live",
         { Dropped: > 0 } => $"the queue is empty; {Plural.Of(info.Dropped, "message")} removed, because the queue was full",
         _ => $"the queue is empty: nothing is left of {Plural.Of(info.Published, "message")}",

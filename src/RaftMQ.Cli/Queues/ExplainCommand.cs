@@ -40,7 +40,7 @@ internal static class ExplainCommand
         var facts = new QueueFacts(queue)
         {
             HostOption = call.Api.VirtualHost is { } host ? $" --vhost {host}" : "",
-            Info = Found(await call.Api.GetQueueAsync(queue, call.Cancellation)),
+            Info = Found(await call.Api.DiagnoseQueueAsync(queue, call.Cancellation)),
         };
         if (facts.Info is not { } info)
         {

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace RaftMQ.Contracts;
@@ -30,3 +31,20 @@ public sealed record ExchangeListResponse(
 /// <summary>The exchange is deleted.</summary>
 /// <param name="Bindings">How many bindings were deleted with the exchange.</param>
 public sealed record DeleteExchangeResponse(long Bindings);
+
+/// <summary>The parts of a message that decide its route.</summary>
+[Example("""{"routingKey": "order.paid"}""")]
+public sealed record RouteRequest
+{
+    /// <summary>Empty by default.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? RoutingKey { get; init; }
+
+    /// <summary>An object of strings, numbers and booleans.</summary>
+    public JsonElement? Headers { get; init; }
+}
+
+/// <summary>The queues that would get a message. A queue that is full may still refuse it.</summary>
+/// <param name="Queues">The first 1,000 names, the oldest queue first.</param>
+/// <param name="Total">How many queues match.</param>
+public sealed record RouteResponse(IReadOnlyList<string> Queues, int Total);

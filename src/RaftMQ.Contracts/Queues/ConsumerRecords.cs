@@ -8,7 +8,11 @@ namespace RaftMQ.Contracts;
 /// <param name="Held">Messages that are delivered and not yet settled.</param>
 public sealed record ConsumerResponse(
     string Id, uint Node, string Session, [property: AllowedValues("subscribed", "cancelled")] string State,
-    int Held, int Prefetch, long Priority, bool Exclusive);
+    int Held, int Prefetch, long Priority, bool Exclusive)
+{
+    /// <summary>The name and the address of the client. Only with the parameter "clients", and if its node responds.</summary>
+    public string? Client { get; init; }
+}
 
 /// <summary>The consumers of a queue, by priority and age.</summary>
 /// <param name="Total">How many consumers the queue has.</param>

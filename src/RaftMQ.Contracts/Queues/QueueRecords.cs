@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
@@ -40,6 +41,35 @@ public sealed record QueueResponse(
 
     /// <summary>Of a stream: the first 100 named readers. Missing in a list of queues.</summary>
     public IReadOnlyList<OffsetResponse>? Offsets { get; init; }
+
+    /// <summary>Only with the parameter "diagnose".</summary>
+    public QueueDiagnosis? Diagnosis { get; init; }
+}
+
+/// <summary>What a queue is doing now, and why.</summary>
+/// <param name="State">The first of the allowed values that applies.</param>
+/// <param name="Text">One sentence for people. Its words may change.</param>
+public sealed record QueueDiagnosis(
+    [property: AllowedValues(
+        "stream", "full", "failing", "at-prefetch", "no-consumer", "blocked-group", "growing", "parked", "flowing", "unused",
+        "idle")]
+    string State,
+    string Text)
+{
+    /// <summary>The session of the first consumer that the text names.</summary>
+    public string? Session { get; init; }
+
+    /// <summary>Missing in the first second of the node's history.</summary>
+    public OverviewRates? Rates { get; init; }
+
+    /// <summary>The age of the oldest message at the head of the ready, held or blocked messages.</summary>
+    public long? OldestAgeMs { get; init; }
+
+    /// <summary>The number of messages, without delayed ones, at up to 31 times in the last hour. The oldest is first.</summary>
+    public IReadOnlyList<long> Lengths { get; init; } = [];
+
+    /// <summary>"argument" or "policy" for each setting whose value is not a default. Missing in a list of queues.</summary>
+    public IReadOnlyDictionary<string, string>? Origins { get; init; }
 }
 
 /// <summary>One page of queues.</summary>

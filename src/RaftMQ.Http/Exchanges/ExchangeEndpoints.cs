@@ -2,13 +2,17 @@ using System.ComponentModel.DataAnnotations;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Exchanges;
 
 /// <summary>Exchanges (<c>docs/reference/exchanges.md</c>).</summary>
 internal static class ExchangeEndpoints
 {
+    private const int MaxRoutedNames = 1_000;
+
     public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapFeature("Exchanges").InVirtualHost();
@@ -16,6 +20,20 @@ internal static class ExchangeEndpoints
         api.MapPut("/v1/exchanges/{exchange}", CreateExchangeAsync).Requires(Requirement.UsesVirtualHost);
         api.MapGet("/v1/exchanges/{exchange}", GetExchangeAsync).AndHead().Requires(Requirement.SeesVirtualHost);
         api.MapDelete("/v1/exchanges/{exchange}", DeleteExchangeAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/exchanges/{exchange}/route", FindRouteAsync).Requires(Requirement.SeesVirtualHost);
+    }
+
+    /// <summary>Find the queues that a message would reach, without publishing it.</summary>
+    internal static async Task<Ok<RouteResponse>> FindRouteAsync(
+        BrokerSession session, string exchange, JsonBody<RouteRequest> body)
+    {
+        var properties = new MessageProperties
+        {
+            Headers = body.Value.Headers is { } headers ? HeaderTable.Read(headers, """{"headers": {"region": "eu"}}""") : null,
+        };
+        QueueName[] queues = await session.FindRouteAsync(
+            session.VirtualHost.Id, Utf8Text.Of(exchange), Utf8Text.Of(body.Value.RoutingKey ?? ""), properties.Encode());
+        return TypedResults.Ok(new RouteResponse([.. queues.Take(MaxRoutedNames).Select(queue => $"{queue}")], queues.Length));
     }
 
     /// <summary>List exchanges by name.</summary>

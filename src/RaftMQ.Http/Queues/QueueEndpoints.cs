@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -45,11 +46,12 @@ internal static class QueueEndpoints
     /// <param name="sort">The field to sort by.</param>
     /// <param name="order">The sort order: ascending or descending.</param>
     /// <param name="offset">How many queues to skip.</param>
+    /// <param name="diagnose">Add what each queue is doing, with its rates.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
         [AllowedValues("name", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published", "accepted")]
         string sort = "name",
-        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0)
+        [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0, bool diagnose = false)
     {
         if (!string.IsNullOrEmpty(after) && (sort, order) != ("name", "asc"))
         {
@@ -64,7 +66,10 @@ internal static class QueueEndpoints
             IsDescending = order == "desc",
         };
         ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
-        return TypedResults.Ok(new QueueListResponse([.. page.Items.Select(ResponseOf)], page.Next, page.Total));
+        IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
+            : (await session.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
+                .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
+        return TypedResults.Ok(new QueueListResponse([.. queues], page.Next, page.Total));
     }
 
     /// <summary>Create a queue, or confirm that it exists with the same settings.</summary>
@@ -82,12 +87,15 @@ internal static class QueueEndpoints
     }
 
     /// <summary>Show the counts and settings of a queue.</summary>
-    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue)
+    /// <param name="diagnose">Add what the queue is doing, and where its settings come from.</param>
+    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue, bool diagnose = false)
     {
-        QueueInfo found = await session.FindQueueAsync(session.QueueNamed(queue))
-            ?? throw new ProblemException(Outcomes.NoSuchQueue(queue));
+        QueueName name = session.QueueNamed(queue);
+        (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await session.DiagnoseAsync(name)
+            : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
+            Diagnosis = diagnosis is null ? null : diagnosis with { Origins = OriginsOf(found) },
             Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
         });
     }
@@ -128,10 +136,13 @@ internal static class QueueEndpoints
 
     /// <summary>List the AMQP consumers of a queue on all nodes.</summary>
     /// <param name="limit">The maximum number of consumers in the response.</param>
+    /// <param name="clients">Ask their nodes for the names and addresses of the clients.</param>
     internal static async Task<Ok<ConsumerListResponse>> ListConsumersAsync(
-        BrokerSession session, string queue, [Range(1, 1_000)] int limit = 100)
+        BrokerSession session, string queue, [Range(1, 1_000)] int limit = 100, bool clients = false)
     {
-        ListPage<ListedConsumer> page = await session.ListConsumersAsync(session.QueueNamed(queue), limit);
+        QueueName name = session.QueueNamed(queue);
+        ListPage<ListedConsumer> page =
+            await (clients ? session.ListNamedConsumersAsync(name, limit) : session.ListConsumersAsync(name, limit));
         return TypedResults.Ok(new ConsumerListResponse([.. page.Items.Select(ResponseOf)], page.Total));
     }
 
@@ -147,12 +158,27 @@ internal static class QueueEndpoints
         NextOffset = queue.Offsets?.Next,
     };
 
+    /// <summary>Finds the last step that has changed each value: the declaration, or the policies.</summary>
+    private static Dictionary<string, string> OriginsOf(QueueInfo queue)
+    {
+        QueueSettingValues declared = SettingValues.Of(queue.Declared, _ => true);
+        QueueSettingValues defaults = SettingValues.Of(queue.Declaration.Defaults, _ => true);
+        return (
+            from setting in SettingValues.Of(queue.Settings, _ => true)
+            let isDeclared = JsonNode.DeepEquals(setting.Value, declared[setting.Key])
+            where !isDeclared || !JsonNode.DeepEquals(setting.Value, defaults[setting.Key])
+            select (setting.Key, isDeclared ? "argument" : "policy")).ToDictionary();
+    }
+
     private static ConsumerResponse ResponseOf(ListedConsumer listed)
     {
         (ConsumerInfo consumer, uint node) = listed;
         return new ConsumerResponse(
-            $"{node}-{(uint)consumer.Id}", node, $"{node}-{(uint)consumer.Session}",
+            $"{node}-{(uint)consumer.Id}", node, listed.Session,
             consumer.IsSubscribed ? "subscribed" : "cancelled", consumer.Held, consumer.Prefetch, consumer.Priority,
-            consumer.IsExclusive);
+            consumer.IsExclusive)
+        {
+            Client = listed.Client,
+        };
     }
 }

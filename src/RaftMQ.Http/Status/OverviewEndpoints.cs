@@ -28,9 +28,10 @@ internal static class OverviewEndpoints
     /// <remarks>The server-sent events are named "overview" and "queue". The last event is named "end".</remarks>
     /// <param name="queue">Send the counts of this queue, too.</param>
     /// <param name="vhost">The virtual host of the queue.</param>
+    /// <param name="history">Begin with the event "history", which has the samples of the last hour.</param>
     internal static Task StreamOverviewAsync(
-        HttpContext context, BrokerSession session, string? queue = null, string vhost = "/") =>
-        session.WatchAsync(queue, vhost, events => SendAsync(context, events));
+        HttpContext context, BrokerSession session, string? queue = null, string vhost = "/", bool history = false) =>
+        session.WatchAsync(queue, vhost, history, events => SendAsync(context, events));
 
     /// <summary>
     /// Writes the server-sent events. <c>TypedResults.ServerSentEvents</c> is not used: it would change <c>Cache-Control</c>, and

@@ -18,7 +18,7 @@ public static class ConsolePages
     {
         HttpRequest request = context.Request;
         bool isRead = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
-        if (isRead && request.Path.Value == "/" && IsOnManagementPort(context))
+        if (isRead && request.Path.Value == "/" && (IsOnManagementPort(context) || WantsPage(request)))
         {
             context.Response.Redirect(Path);
             return Task.CompletedTask;
@@ -34,6 +34,9 @@ public static class ConsolePages
             : _site.Value.Find(path) is { } file ? SendAsync(context, file, "public, max-age=31536000, immutable")
             : next(context);
     }
+
+    private static bool WantsPage(HttpRequest request) =>
+        request.GetTypedHeaders().Accept.Any(type => type.MediaType == "text/html");
 
     /// <summary>Whether a request came to the port where users of RabbitMQ expect its web pages.</summary>
     private static bool IsOnManagementPort(HttpContext context) => ApiRequest.Of(context).Service.Monitor.Ports

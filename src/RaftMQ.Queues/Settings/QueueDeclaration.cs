@@ -38,6 +38,9 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
     /// <summary>The settings without any policy.</summary>
     public QueueSettings Settings => field ??= EffectiveSettings.Merge(this, null, null);
 
+    /// <summary>The settings of a queue of this type without arguments.</summary>
+    public QueueSettings Defaults => new QueueDeclaration(Type, Durable, default, new SettingChanges()).Settings;
+
     /// <summary>The arguments with the changes that were made through <c>/v1</c>. RabbitMQ clients see these arguments.</summary>
     public FieldTable CurrentArguments
     {

@@ -330,7 +330,11 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public QueueStatistics ToStatistics(ulong countedSince) => new(id, Host.Id, countedSince)
     {
-        Messages = new(Backlog.Messages, Messages.Held, Messages.Parked),
+        Messages = new(Backlog.Messages, Messages.Held, Messages.Parked)
+        {
+            Blocked = Messages.Blocked,
+            Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
+        },
         BodyBytes = new(Backlog.BodyBytes, Messages.HeldBodyBytes, Messages.BodyBytesOf(Holder.Parked)),
         Enqueued = Counters.Published,
         Accepted = Counters.Accepted,

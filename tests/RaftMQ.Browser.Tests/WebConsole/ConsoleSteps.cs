@@ -25,6 +25,9 @@ internal static class ConsoleSteps
     public static ILocator Button(this Tab tab, string name) =>
         tab.Page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
 
+    public static ILocator Link(this Tab tab, string name) =>
+        tab.Page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
+
     public static ILocator Field(this Tab tab, string label) => tab.Page.GetByLabel(label, new() { Exact = true });
 
     public static ILocator Card(this Tab tab, string title) =>

@@ -54,8 +54,9 @@ public sealed class LoginTests(Chromium chromium, SharedCluster shared)
 
         await tab.LogInAsync("shop");
 
-        await Expect(tab.Page.Locator("nav a")).ToContainTextAsync(["Overview", "Queues", "Exchanges", "Limits"]);
-        await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(4);
+        await Expect(tab.Page.Locator("nav a"))
+            .ToContainTextAsync(["Overview", "Queues", "Exchanges", "Policies", "Limits", "Virtual hosts"]);
+        await Expect(tab.Page.Locator("nav a")).ToHaveCountAsync(6);
         await Expect(tab.Card("Oldest messages")).ToContainTextAsync("no read permission");
         await tab.ActAsync("Delete", "no configure permission", ("Type mails to confirm", "mails"));
         await tab.GoAsync("users");

@@ -67,7 +67,8 @@ public sealed class QueueExplanationTests
     public async Task A_missing_virtual_host_is_an_error()
     {
         using FakeApi api = new FakeApi().On(
-            "GET /v1/queues/jobs?vhost=typo", """{"title":"The virtual host does not exist","code":"no-such-vhost"}""", 404);
+            "GET /v1/queues/jobs?diagnose=true&vhost=typo",
+            """{"title":"The virtual host does not exist","code":"no-such-vhost"}""", 404);
 
         (await api.RunAsync("queue", "explain", "jobs", "--vhost", "typo"))
             .ShouldBe((6, "", "raftmq: the virtual host does not exist\n"));

@@ -89,6 +89,7 @@ internal static class ExpectedAccess
             GET /v1/exchanges
             GET /v1/exchanges/{exchange}
             GET /v1/exchanges/{exchange}/bindings
+            POST /v1/exchanges/{exchange}/route | {}
             GET /v1/bindings
             GET /v1/policies
             GET /v1/policies/{policy}

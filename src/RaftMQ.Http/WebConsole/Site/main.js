@@ -5,24 +5,31 @@ import { route } from './lib/route.js';
 import { useStore } from './lib/store.js';
 import { Shell } from './components/shell.js';
 import { ClusterPage } from './pages/cluster.js';
-import { ConnectionsPage } from './pages/connections.js';
+import { ConnectionPage, ConnectionsPage } from './pages/connections.js';
+import { DefinitionsPage } from './pages/definitions.js';
+import { ExchangePage } from './pages/exchange.js';
 import { ExchangesPage } from './pages/exchanges.js';
-import { LimitsPage } from './pages/limits.js';
+import { LimitsPage, UserLimitsPage, VirtualHostLimitsPage } from './pages/limits.js';
 import { LoginPage } from './pages/login.js';
 import { OverviewPage } from './pages/overview.js';
+import { PoliciesPage } from './pages/policies.js';
 import { QueuePage } from './pages/queue.js';
 import { QueuesPage } from './pages/queues.js';
 import { UsersPage } from './pages/users.js';
+import { VirtualHostsPage } from './pages/vhosts.js';
 
 // `role` only hides a page. The node checks each request.
 const pages = [
     { id: 'overview', title: 'Overview', view: OverviewPage },
     { id: 'queues', title: 'Queues', view: QueuesPage, detail: QueuePage, isInHost: true },
-    { id: 'exchanges', title: 'Exchanges', view: ExchangesPage, isInHost: true },
-    { id: 'connections', title: 'Connections', view: ConnectionsPage, role: 'monitor' },
+    { id: 'exchanges', title: 'Exchanges', view: ExchangesPage, detail: ExchangePage, isInHost: true },
+    { id: 'policies', title: 'Policies', view: PoliciesPage, isInHost: true },
+    { id: 'connections', title: 'Connections', view: ConnectionsPage, detail: ConnectionPage, role: 'monitor' },
     { id: 'cluster', title: 'Cluster', view: ClusterPage, role: 'monitor' },
     { id: 'limits', title: 'Limits', view: LimitsPage },
-    { id: 'users', title: 'Users', view: UsersPage, role: 'admin' },
+    { id: 'vhosts', title: 'Virtual hosts', view: VirtualHostsPage, detail: VirtualHostLimitsPage },
+    { id: 'users', title: 'Users', view: UsersPage, detail: UserLimitsPage, role: 'admin' },
+    { id: 'definitions', title: 'Definitions', view: DefinitionsPage, role: 'admin' },
 ];
 
 function Console() {

@@ -1,4 +1,4 @@
-import { ApiError, open } from '../lib/api.js';
+import { ApiError, open, save } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, time } from '../lib/format.js';
 
@@ -72,9 +72,7 @@ export function downloadBackup() {
             throw new ApiError(500, 'The backup is incomplete, and was not saved', 'Try again, or use the command.');
         }),
         done(backup) {
-            const href = URL.createObjectURL(backup);
-            Object.assign(document.createElement('a'), { href, download: file }).click();
-            setTimeout(() => URL.revokeObjectURL(href), 60_000);
+            save(backup, file);
             return `Downloaded ${bytes(backup.size)}.`;
         },
     };

@@ -2,6 +2,7 @@ import { conditionOf } from '../components/routing-picture.js';
 import { inHost, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
+import { link, route } from '../lib/route.js';
 import { headersField, readHeaders } from './messages.js';
 
 const TYPES = {
@@ -39,7 +40,13 @@ export const deleteExchange = exchange => ({
     takesKey: true,
     request: () => ({ method: 'DELETE', path: inHost(path`/v1/exchanges/${exchange}`) }),
     command: () => raftmq('exchange delete', [exchange], hostOption()),
-    done: ({ bindings }) => `Deleted ${exchange}, with ${count(bindings, 'binding')}.`,
+    done({ bindings }) {
+        if (route.value.page === 'exchanges' && route.value.name === exchange) {
+            location.assign(link('exchanges'));
+        }
+
+        return `Deleted ${exchange}, with ${count(bindings, 'binding')}.`;
+    },
 });
 
 /** `known` may have `exchange` or `queue`. */

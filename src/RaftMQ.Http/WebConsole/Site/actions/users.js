@@ -1,7 +1,11 @@
 import { path } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { login } from '../lib/login.js';
+import { html } from '../lib/preact.js';
 import { route } from '../lib/route.js';
+
+const DAY_MS = 86_400_000;
+const TOKEN_DAYS = 90;
 
 const ROLES = {
     none: 'none: only what its permissions allow',
@@ -16,6 +20,7 @@ const passwordField = (label, hint) => ({ id: 'password', label, kind: 'password
 export const addUser = () => ({
     title: 'Add a user',
     verb: 'Add',
+    text: 'Only an administrator can use queues at once. Give any other user a permission afterwards, with Permit.',
     fields: [
         { id: 'name', label: 'Name', isRequired: true, isWide: true },
         passwordField('Password', 'At least 8 characters. Without one, the user needs a token or a certificate.'),
@@ -76,6 +81,23 @@ export const revokePermission = (name, vhost) => ({
     request: () => ({ method: 'DELETE', path: path`/v1/users/${name}/permissions/${vhost}` }),
     command: () => raftmq('user set', [name], { vhost, revoke: true }),
     done: () => `Revoked the permissions of ${name}.`,
+});
+
+export const createToken = user => ({
+    title: `Create a token for ${user}`,
+    verb: 'Create',
+    text: 'A program logs in with the token as its password. It gets the role and the permissions of the user.',
+    fields: [
+        { id: 'description', label: 'Description' },
+        { id: 'days', label: 'Days until it expires', kind: 'number', value: TOKEN_DAYS, isRequired: true },
+    ],
+    request: ({ description, days = TOKEN_DAYS }) =>
+        ({ method: 'POST', path: '/v1/tokens', body: { user, description, expiresInMs: days * DAY_MS } }),
+    command: ({ description, days = TOKEN_DAYS }) => raftmq('token create', [user], { description, expires: `${days}d` }),
+    done: ({ token }) => ({
+        title: `The token of ${user}`,
+        text: html`<p>Copy the token now. It cannot be shown again.</p><p class="note secret"><code>${token}</code></p>`,
+    }),
 });
 
 export const revokeToken = ({ id, user }) => ({

@@ -7,7 +7,8 @@
 //   reads         a path. While the dialog is open it is read again and again, and `now` is the
 //                 answer. Without an answer the action cannot start
 //   fields        its inputs (fields.js), or inputs => those that are shown; at first all
-//   request       (values, now) => the request (api.js). The curl line is made from it
+//   request       (values, now) => the request (api.js). The curl line is made from it. An action
+//                 without a request only shows its text
 //   command       values => the line for raftmq, if there is one
 //   takesKey      whether the route accepts an Idempotency-Key
 //   done          (answer, values) => a text for the user, or the next action
@@ -47,9 +48,18 @@ export function Actions({ vhost }) {
         return () => clearTimeout(timer);
     }, [notice]);
     return html`
-        ${action && html`<${Dialog} key=${action} action=${action} vhost=${vhost} />`}
+        ${action && html`<${action.request ? Dialog : Result} key=${action} action=${action} vhost=${vhost} />`}
         <div class="notice" role="status">${notice && html`<p>${notice}</p>`}</div>`;
 }
+
+const Result = ({ action: { title, text } }) => html`
+    <dialog ref=${useModal()} aria-labelledby="action-title" onCancel=${closeAction}>
+        <form>
+            <h2 id="action-title">${title}</h2>
+            ${text}
+            <div class="dialog-end"><div class="buttons"><button type="button" onClick=${closeAction}>Close</button></div></div>
+        </form>
+    </dialog>`;
 
 function Dialog({ action, vhost }) {
     const { title, verb, text, reads } = action;

@@ -78,3 +78,13 @@ function optionsOf(element, series, isWhole, onPoint) {
 }
 
 const rangeOf = times => (times?.length ? [Math.min(times[0], times.at(-1) - SHORTEST_SECONDS), times.at(-1)] : [null, null]);
+
+/** A small chart without axes, for a row of a table. It begins at 0. */
+export function Sparkline({ label, values }) {
+    const most = Math.max(1, ...values);
+    const points = values.map((value, index) => `${80 * index / (values.length - 1)},${19 - 18 * value / most}`);
+    return values.length > 1 && html`
+        <svg class="sparkline" viewBox="0 0 80 20" role="img" aria-label="${label}: from ${values[0]} to ${values.at(-1)}">
+            <polyline points=${points.join(' ')} />
+        </svg>`;
+}

@@ -1,5 +1,5 @@
 // Inputs of a form. A field is `{id, label, kind, hint, value, options, isRequired, isAdvanced}`.
-// `kind` is text (the default), number, password, lines or flag. `options` makes it a choice.
+// `kind` is text (the default), number, password, lines, file or flag. `options` makes it a choice.
 import { html, useId } from '../lib/preact.js';
 
 /** The texts that the inputs have at first. */
@@ -23,7 +23,7 @@ export function Fields({ fields, inputs, onChange }) {
         ${advanced.length > 0 && html`<details><summary>More settings</summary>${show(advanced)}</details>`}`;
 }
 
-function Field({ label, kind = 'text', hint, value, options, placeholder, isRequired, isWide, onChange }) {
+function Field({ label, kind = 'text', hint, value, options, placeholder, min = 0, isRequired, isWide, onChange }) {
     const id = useId();
     const common = { id, required: isRequired, 'aria-describedby': hint && `${id}-hint` };
     const text = { ...common, value, placeholder, autocapitalize: 'off', spellcheck: false };
@@ -33,8 +33,9 @@ function Field({ label, kind = 'text', hint, value, options, placeholder, isRequ
             ${Object.entries(options).map(([option, title]) => html`<option value=${option}>${title}</option>`)}
         </select>`
         : kind === 'flag' ? html`<input ...${common} type="checkbox" checked=${value} onChange=${onInput} />`
+        : kind === 'file' ? html`<input ...${common} type="file" onChange=${event => onChange(event.target.files[0] ?? '')} />`
         : kind === 'lines' ? html`<textarea ...${text} rows="3" onInput=${onInput}></textarea>`
-        : html`<input ...${text} type=${kind} min=${kind === 'number' ? 0 : null} onInput=${onInput}
+        : html`<input ...${text} type=${kind} min=${kind === 'number' ? min : null} onInput=${onInput}
             autocomplete=${kind === 'password' ? 'new-password' : 'off'} />`;
     return html`
         <div class="field ${kind === 'flag' ? 'flag' : ''} ${isWide || kind === 'lines' ? 'wide' : ''}">

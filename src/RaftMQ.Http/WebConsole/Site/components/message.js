@@ -1,4 +1,4 @@
-import { bytes, count, time } from '../lib/format.js';
+import { bytes, count, indentJson, time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { Badge, Facts, QueueLink } from './parts.js';
 
@@ -14,10 +14,10 @@ const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 
 /** A message as the API sends it. `maxFailures` is the setting of its queue. */
 export function Message({ message, maxFailures }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
-    const facts = [
-        ...PROPERTIES.map(name => [name, message[name]]),
-        ...Object.entries(headers).map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]),
-    ];
+    const lists = Object.entries({
+        Properties: PROPERTIES.map(name => [name, message[name]]).filter(([, value]) => value != null),
+        Headers: Object.entries(headers).map(([name, value]) => [name, JSON.stringify(value)]),
+    });
     return html`
         <div class="message">
             <p>
@@ -36,8 +36,9 @@ export function Message({ message, maxFailures }) {
                     Dead letter: it ${REASONS[death.reason] ?? death.reason} in <${QueueLink} name=${death.queue} />
                     ${death.count > 1 ? `, ${death.count} times since` : ' at'} ${time(death.firstMs)}.
                 </p>`)}
-            <pre>${(body ?? bodyBase64) || html`<span class="faint">(empty)</span>`}</pre>
-            <${Facts} facts=${facts} />
+            <pre>${(bodyBase64 ?? indentJson(body)) || html`<span class="faint">(empty)</span>`}</pre>
+            ${lists.map(([title, facts]) => facts.length > 0 && html`
+                <div class="list" role="group" aria-label=${title}><strong>${title}</strong><${Facts} facts=${facts} /></div>`)}
         </div>`;
 }
 

@@ -28,7 +28,7 @@ export const Empty = ({ children }) => html`<p class="empty">${children}</p>`;
 
 export const QueueLink = ({ name }) => html`<a href=${link('queues', name)}>${name}</a>`;
 
-export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', '', { search: name })}>${name}</a>`;
+export const ExchangeLink = ({ name }) => html`<a href=${link('exchanges', name)}>${name}</a>`;
 
 /** A number. Zero is faint, so that the others stand out. */
 export const Count = ({ value, tone = '' }) => html`<span class=${value ? tone : 'faint'}>${number(value)}</span>`;

@@ -22,7 +22,7 @@ export function RoutingPicture({ bindings, exchanges }) {
     };
     const box = (side, { name, isQueue, y }) => html`
         <a class="box ${side} ${isQueue ? 'queue' : 'exchange'}" style=${at(y)} title=${name}
-            href=${isQueue ? link('queues', name) : link('exchanges', '', { search: name })}>
+            href=${link(isQueue ? 'queues' : 'exchanges', name)}>
             <span>${name}</span><small>${isQueue ? 'queue' : exchanges.get(name)?.type ?? 'exchange'}</small>
         </a>`;
     return html`

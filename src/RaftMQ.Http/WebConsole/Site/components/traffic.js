@@ -20,12 +20,12 @@ const RATES = [
 /** The charts of messages and rates, of the cluster or of one queue. */
 export const Traffic = ({ points }) => html`
     <div class="pair">
-        <${Card} title="Messages">
-            <${Chart} label="Messages since this page was opened" points=${points} series=${STATES}
+        <${Card} title="Messages" hint="Held is what RabbitMQ calls unacked.">
+            <${Chart} label="Messages of the last hour" points=${points} series=${STATES}
                 valuesOf=${point => point.totals} format=${number} isWhole />
         <//>
-        <${Card} title="Messages per second">
-            <${Chart} label="Rates since this page was opened" points=${points} series=${RATES}
+        <${Card} title="Messages per second" hint="Accepted is what RabbitMQ calls acked.">
+            <${Chart} label="Rates of the last hour" points=${points} series=${RATES}
                 valuesOf=${point => point.rates} format=${rate} />
         <//>
     </div>`;

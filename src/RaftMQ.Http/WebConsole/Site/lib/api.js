@@ -1,4 +1,5 @@
 // Requests to the public HTTP API of this node. A request is `{method, path, body, key}`.
+// `upload` is a file with JSON, instead of `body`.
 // With `keepalive` it is still sent when the tab closes.
 import { queryOf, route } from './route.js';
 import { Store } from './store.js';
@@ -39,17 +40,17 @@ export function inHost(target, parameters = {}) {
 }
 
 /** Sends a request, and returns the response if it has succeeded. */
-export async function open({ method = 'GET', path: target, body, key, keepalive }, signal) {
+export async function open({ method = 'GET', path: target, body, upload, key, keepalive }, signal) {
     const { header } = credentials.value;
     const headers = {
         ...(header && { Authorization: header }),
-        ...(body && { 'Content-Type': 'application/json' }),
+        ...((body || upload) && { 'Content-Type': 'application/json' }),
         ...(key && { 'Idempotency-Key': key }),
     };
 
     // With 'omit', the browser does not show its own dialog for a password.
     const options = { method, headers, signal, keepalive, credentials: 'omit', cache: 'no-store' };
-    const response = await fetch(target, { ...options, body: body && JSON.stringify(body) }).catch(noAnswer);
+    const response = await fetch(target, { ...options, body: upload ?? (body && JSON.stringify(body)) }).catch(noAnswer);
     if (response.ok) {
         return response;
     }
@@ -58,8 +59,10 @@ export async function open({ method = 'GET', path: target, body, key, keepalive 
         credentials.update({ wasRefused: true });
     }
 
+    // The errors of the management API have only a `reason`.
     const problem = await response.json().catch(() => ({}));
-    throw new ApiError(response.status, problem.title ?? `The response was ${response.status}`, problem.detail);
+    const title = problem.title ?? (problem.reason ? 'The request was refused' : `The response was ${response.status}`);
+    throw new ApiError(response.status, title, problem.detail ?? problem.reason);
 }
 
 /** Sends a request, and returns its JSON. A node answers within 15 s, also without a leader. */
@@ -67,6 +70,13 @@ export async function send(request, signal) {
     const deadline = AbortSignal.timeout(30_000);
     const response = await open(request, signal ? AbortSignal.any([signal, deadline]) : deadline);
     return response.json().catch(noAnswer);
+}
+
+/** Lets the browser save a blob as a file. */
+export function save(blob, file) {
+    const href = URL.createObjectURL(blob);
+    Object.assign(document.createElement('a'), { href, download: file }).click();
+    setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 function noAnswer() {

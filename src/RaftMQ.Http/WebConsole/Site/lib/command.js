@@ -22,13 +22,14 @@ export function raftmq(command, values = [], options = {}) {
 }
 
 /** The request as a curl line. It never shows a password. */
-export function curl({ method = 'GET', path, body, file }) {
+export function curl({ method = 'GET', path, body, upload, file }) {
     const user = userName();
     const shown = body?.password ? { ...body, password: 'PASSWORD' } : body;
     const words = [
         ...(user ? ['-u', user] : []),
         ...(method === (body ? 'POST' : 'GET') ? [] : ['-X', method]),
         ...(body ? ['--json', JSON.stringify(shown)] : []),
+        ...(upload ? ['--json', `@${upload.name}`] : []),
         ...(file ? ['--fail', '-o', file] : []),
         location.origin + path,
     ];

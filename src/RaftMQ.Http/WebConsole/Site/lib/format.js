@@ -21,6 +21,26 @@ export function time(ms) {
     return `${date.getFullYear()}-${month}-${day} ${clock(ms)}`;
 }
 
+const MAX_INDENT = 12;
+
+/** Indents JSON, and returns other text as it is. JSON.stringify would round long numbers, and hide repeated keys. */
+export function indentJson(text) {
+    try {
+        JSON.parse(text);
+    } catch {
+        return text;
+    }
+
+    let depth = 0;
+    const line = change => {
+        depth += change;
+        return `\n${'  '.repeat(Math.min(depth, MAX_INDENT))}`;
+    };
+    return text.replace(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g, token => (
+        token === '{' || token === '[' ? token + line(1) : token === '}' || token === ']' ? line(-1) + token
+            : token === ',' ? token + line(0) : token === ':' ? ': ' : token.trim()));
+}
+
 function scaled(value, units) {
     if (value == null) {
         return UNKNOWN;

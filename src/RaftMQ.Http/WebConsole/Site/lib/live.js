@@ -6,7 +6,12 @@ import { Store, useStore } from './store.js';
 
 const SILENCE_MS = 5_000;
 const RETRY_MS = 1_000;
-const HISTORY_MS = 600_000;
+const HISTORY_MS = 3_600_000;
+
+// The node's last sample is up to five seconds older than the first event.
+const GAP_MS = 10_000;
+
+const EVENTS = '/v1/events?history=true';
 
 const nothing = { overview: null, history: [], queueHistory: [], heardAt: null, error: null };
 
@@ -20,7 +25,7 @@ document.addEventListener('visibilitychange', () => updates.update({ isHidden: d
 /** Keeps `live` current while the component is shown. `queue` is a name, or empty. */
 export function useEvents(queue) {
     const { isPaused, isHidden } = useStore(updates);
-    const path = queue ? inHost('/v1/events', { queue }) : '/v1/events';
+    const path = queue ? inHost('/v1/events', { history: true, queue }) : EVENTS;
     useEffect(() => () => live.update(nothing), []);
     useEffect(() => live.update({ queueHistory: [] }), [path]);
     useEffect(() => {
@@ -41,8 +46,8 @@ async function follow(path, stopped) {
         }
 
         // The page of the queue explains why it is refused. The overview must go on.
-        if (path.includes('?') && [400, 403, 404].includes(error?.status)) {
-            path = '/v1/events';
+        if (path !== EVENTS && [400, 403, 404].includes(error?.status)) {
+            path = EVENTS;
             continue;
         }
 
@@ -87,6 +92,9 @@ function record(event) {
     const [, kind, json] = /(?:^|\n)event: (\w+)\ndata: (.*)/s.exec(event) ?? [];
     if (kind === 'overview') {
         recordOverview(JSON.parse(json));
+    } else if (kind === 'history') {
+        const { overview, queue } = JSON.parse(json);
+        live.update({ history: overview, queueHistory: queue });
     } else if (kind === 'queue') {
         live.update({ queueHistory: added(live.value.queueHistory, JSON.parse(json)) });
     }
@@ -100,6 +108,6 @@ function added(history, { timeMs, totals, rates }) {
     const kept = history.filter(point => point.timeMs < timeMs && point.timeMs > timeMs - HISTORY_MS);
 
     // A point without values interrupts the lines where events are missing.
-    const gap = timeMs - kept.at(-1)?.timeMs > SILENCE_MS ? [{ timeMs: timeMs - 1 }] : [];
+    const gap = timeMs - kept.at(-1)?.timeMs > GAP_MS ? [{ timeMs: timeMs - 1 }] : [];
     return [...kept, ...gap, { timeMs, totals, rates }];
 }

@@ -1,5 +1,5 @@
 import { ActionButton } from '../components/action.js';
-import { Badge, Card, Count, Heading, Loaded } from '../components/parts.js';
+import { Badge, Card, Count, Empty, Facts, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { path } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
@@ -7,7 +7,7 @@ import { count, number, time } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { queryOf } from '../lib/route.js';
+import { link, queryOf, route } from '../lib/route.js';
 
 // The route does not page further.
 const MAX_LISTED = 1_000;
@@ -20,7 +20,7 @@ const COLUMNS = [
     {
         title: 'Client',
         cell: each => html`
-            ${nameOf(each)} ${each.tls && html`<${Badge} tone="good">TLS<//>`}
+            <a href=${link('connections', each.id)}>${nameOf(each)}</a> ${each.tls && html`<${Badge} tone="good">TLS<//>`}
             ${each.withoutConfirms && html`<${Badge} tone="warning">without confirms<//>`}
             <p class="hint">${each.name.split(' -> ')[0]}, since ${time(each.connectedMs)}</p>`,
     },
@@ -85,3 +85,38 @@ export function ConnectionsPage() {
             <//>
         <//>`;
 }
+
+const CHANNEL_COLUMNS = [
+    { title: 'Channel', cell: channel => channel.number },
+    { title: 'Mode', cell: ({ confirm, transactional }) => (confirm ? 'confirms' : transactional ? 'transactions' : 'plain') },
+    { title: 'Consumers', isNumber: true, cell: channel => html`<${Count} value=${channel.consumer_count} />` },
+    { title: 'Held (unacked)', isNumber: true, cell: channel => html`<${Count} value=${channel.messages_unacknowledged} />` },
+    { title: 'Prefetch', isNumber: true, cell: channel => number(channel.prefetch_count || null) },
+];
+
+/** The address names the connection by its id or by its session. */
+export function ConnectionPage() {
+    const { name } = route.value;
+    const resource = useResource(`/v1/connections${queryOf({ search: name, limit: MAX_LISTED })}`);
+    const found = resource.data?.connections.find(({ id, session }) => id === name || session === name);
+    const missing = ({ unreachable }) =>
+        html`<${Empty}>The connection is closed${unreachable.length > 0 && ', or its node does not respond'}.<//>`;
+    return html`
+        <a class="back" href=${link('connections')}>All connections</a>
+        <${Heading} title=${found ? nameOf(found) : name}>${found && hasRole('operator') && buttonsOf(found)}<//>
+        <${Loaded} resource=${resource}>${data => (found ? html`<${Details} ...${found} />` : missing(data))}<//>`;
+}
+
+const Details = ({ name, product, user, vhost, node, session, tls, connectedMs }) => html`
+    <${Card} title="Client">
+        <${Facts} facts=${[
+            ['Address', name.split(' -> ')[0]], ['Library', product], ['User', user], ['Virtual host', vhost], ['Node', node],
+            ['Session', session], ['TLS', tls ? 'yes' : 'no'], ['Connected', time(connectedMs)],
+        ]} />
+    <//>
+    <${Card} title="Channels">
+        <${Loaded} resource=${useResource(path`/api/connections/${name}/channels`)}>
+            ${channels => html`
+                <${Table} rows=${channels} rowKey=${each => each.number} columns=${CHANNEL_COLUMNS} empty="None is open." />`}
+        <//>
+    <//>`;

@@ -47,7 +47,7 @@ export function ExchangesPage() {
             <${ActionButton} action=${() => bind({})}>Add binding<//>
             <${ActionButton} kind="primary" action=${createExchange}>Create exchange<//>
         <//>
-        <${Card} title="Bindings" hint="Messages go from an exchange to each target whose routing key matches.">
+        <${Card} title="Bindings" hint="Messages go to each target whose key matches. Open an exchange to try a key.">
             <${Loaded} resource=${bindings}>
                 ${data => html`
                     ${data.bindings.length === 0 ? html`<${Empty}>${noBindings}<//>` : html`

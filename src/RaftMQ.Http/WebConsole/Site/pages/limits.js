@@ -1,11 +1,13 @@
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded, Meter } from '../components/parts.js';
 import { Table } from '../components/table.js';
+import { path } from '../lib/api.js';
 import { raftmq } from '../lib/command.js';
 import { bytes, duration, number } from '../lib/format.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
+import { link, route } from '../lib/route.js';
 
 const MEANINGS = {
     maxQueues: 'Queues',
@@ -17,6 +19,8 @@ const MEANINGS = {
     maxExchanges: 'Exchanges',
     maxBindings: 'Bindings',
     maxConsumers: 'AMQP consumers',
+    maxConnections: 'AMQP connections',
+    maxChannels: 'AMQP channels',
     maxWorkPerRequest: 'Steps of work of one request',
     'budgets.memoryBytes': 'Memory for queues',
     'budgets.diskBytes': 'Data folder',
@@ -69,4 +73,33 @@ export function LimitsPage() {
                             rowKey=${limit => limit.name} columns=${COLUMNS} />`}
                 <//>
             <//>`}`;
+}
+
+export const VirtualHostLimitsPage = () => html`<${TenantLimits} kind="vhost" back="All virtual hosts" />`;
+export const UserLimitsPage = () => html`<${TenantLimits} kind="user" back="All users" />`;
+
+const SHARE = { title: 'Share of the cluster', isNumber: true, cell: ({ name, share }) => formatOf(name)(share) };
+
+/** `kind` is the word for the tenant in paths and commands. */
+function TenantLimits({ kind, back }) {
+    const tenant = route.value.name;
+    const target = path`/v1/${kind}s/${tenant}/limits`;
+    const changeOwn = ({ name, limit }) => ({
+        ...change({ name }),
+        title: `Change ${name} of ${tenant}`,
+        fields: [{ id: 'value', label: 'Allowed', kind: 'number', value: limit, placeholder: 'no limit', isWide: true }],
+        request: ({ value = null }) => ({ method: 'PATCH', path: target, body: { [name]: value } }),
+        command: ({ value = 'none' }) => raftmq(`${kind} limits`, [tenant], { set: `${name}=${value}` }),
+    });
+    const buttons = limit => html`<${ActionButton} kind="quiet" of=${limit.name} action=${() => changeOwn(limit)}>Change<//>`;
+    return html`
+        <a class="back" href=${link(`${kind}s`)}>${back}</a>
+        <${Heading} title=${tenant} />
+        <${Card} title="Limits" hint="A request beyond a limit is refused and has no effect.">
+            <${Loaded} resource=${useResource(target)}>
+                ${({ limits }) => html`
+                    <${Table} rows=${limits} rowKey=${limit => limit.name} buttons=${hasRole('admin') && buttons}
+                        columns=${kind === 'vhost' ? [...COLUMNS, SHARE] : COLUMNS} />`}
+            <//>
+        <//>`;
 }

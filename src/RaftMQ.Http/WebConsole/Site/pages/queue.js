@@ -4,6 +4,7 @@ import { settingsOf } from '../actions/queue-settings.js';
 import { changeQueue, deleteQueue, purgeQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
+import { Diagnosis } from '../components/diagnosis.js';
 import { Badge, Card, Count, Facts, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
@@ -18,11 +19,15 @@ import { link, route } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { BlockingMessages, QueueMessages } from './queue-messages.js';
 
+/** The page leaves out a warning of the overview that the diagnosis repeats. */
+const SAME_STATE = { 'queue-full': 'full', 'stalled-consumer': 'at-prefetch' };
+
 export function QueuePage() {
     const { name, vhost } = useStore(route);
     const { overview, queueHistory } = useStore(live);
-    const resource = useResource(inHost(path`/v1/queues/${name}`));
-    const problems = overview?.problems.filter(problem => problem.queue === name && problem.vhost === vhost) ?? [];
+    const resource = useResource(inHost(path`/v1/queues/${name}`, { diagnose: true }));
+    const problems = (overview?.problems ?? []).filter(problem => problem.queue === name && problem.vhost === vhost
+        && (SAME_STATE[problem.code] ?? problem.code) !== resource.data?.diagnosis.state);
     return html`
         <a class="back" href=${link('queues')}>All queues</a>
         <${Heading} title=${name}>
@@ -32,14 +37,15 @@ export function QueuePage() {
                 <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
                 <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
         <//>
+        ${resource.data && html`<${Diagnosis} queue=${resource.data} />`}
         ${problems.length > 0 && html`<div class="card"><${Problems} problems=${problems} /></div>`}
         <${Loaded} resource=${resource}>
             ${queue => html`
                 <${Traffic} points=${queueHistory} />
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
                 ${queue.settings.stream && html`<${Stream} ...${queue} />`}
-                <${QueueMessages} queue=${queue} />
                 <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
+                <${QueueMessages} queue=${queue} />
                 <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>`}
         <//>`;
 }
@@ -62,9 +68,9 @@ function Stream({ firstOffset, nextOffset, offsets }) {
 
 const CONSUMER_COLUMNS = [
     {
-        title: 'Session',
-        cell: ({ session, state, exclusive }) => html`
-            ${hasRole('monitor') ? html`<a href=${link('connections', '', { search: `${session}-` })}>${session}</a>` : session}
+        title: 'Client',
+        cell: ({ session, client = session, state, exclusive }) => html`
+            ${hasRole('monitor') ? html`<a href=${link('connections', session)}>${client}</a>` : client}
             ${state !== 'subscribed' && html` <${Badge}>cancelled<//>`}
             ${exclusive && html` <${Badge}>exclusive<//>`}`,
     },
@@ -74,7 +80,7 @@ const CONSUMER_COLUMNS = [
 ];
 
 function Consumers({ name }) {
-    const resource = useResource(inHost(path`/v1/queues/${name}/consumers`, { limit: 20 }));
+    const resource = useResource(inHost(path`/v1/queues/${name}/consumers`, { limit: 20, clients: true }));
     const { consumers = [], total } = resource.data ?? {};
     return html`
         <${Card} title="Consumers" hint=${total > consumers.length && `The first ${consumers.length} of ${number(total)}.`}>
@@ -100,13 +106,20 @@ function QueueBindings({ name }) {
 }
 
 function Settings({ queue }) {
-    const shown = settingsOf(queue.settings).filter(({ id, usual }, index) => index < 4 || queue.settings[id] !== usual);
+    const { origins } = queue.diagnosis;
+    const shown = settingsOf(queue.settings)
+        .filter(({ id, usual }, index) => index < 4 || id in origins || queue.settings[id] !== usual);
     const settingText = ({ id, format = String }, value = queue.settings[id]) =>
         (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
+    const factOf = setting => [
+        setting.label,
+        html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>`,
+    ];
+    const policy = queue.policy && html`<a href=${link('policies')}>${queue.policy}</a>`;
     return html`
         <${Card} title="Settings" hint="The others have their defaults."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
-            <${Facts} facts=${[...shown.map(setting => [setting.label, settingText(setting)]), ['Policy', queue.policy]]} />
+            <${Facts} facts=${[...shown.map(factOf), ['Policy', policy]]} />
         <//>`;
 }
 

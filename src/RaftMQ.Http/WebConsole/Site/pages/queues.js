@@ -1,9 +1,11 @@
 import { createQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
-import { Badge, Count, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Sparkline } from '../components/chart.js';
+import { StateBadge } from '../components/diagnosis.js';
+import { Count, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
-import { bytes } from '../lib/format.js';
+import { bytes, duration, rate } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
@@ -11,10 +13,18 @@ const counted = (title, sort, tone) =>
     ({ title, sort, isNumber: true, cell: queue => html`<${Count} value=${queue[sort]} tone=${tone} />` });
 
 const COLUMNS = [
+    { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
     {
-        title: 'Name',
-        sort: 'name',
-        cell: ({ queue, settings }) => html`<${QueueLink} name=${queue} />${settings.stream && html` <${Badge}>stream<//>`}`,
+        title: 'State',
+        cell: ({ diagnosis: { state, text, oldestAgeMs } }) => html`
+            <span title=${text}><${StateBadge} state=${state} /></span>
+            ${oldestAgeMs != null && html`<p class="hint">oldest ${duration(oldestAgeMs)}</p>`}`,
+    },
+    {
+        title: 'Last hour',
+        cell: ({ diagnosis: { lengths, rates } }) => html`
+            <${Sparkline} label="Messages" values=${lengths} />
+            <p class="hint">in ${rate(rates?.published)}/s, out ${rate(rates?.accepted)}/s</p>`,
     },
     counted('Ready', 'ready'),
     counted('Held', 'held'),
@@ -32,7 +42,7 @@ const COLUMNS = [
 
 export function QueuesPage() {
     const list = useListParameters();
-    const queues = useResource(inHost('/v1/queues', list));
+    const queues = useResource(inHost('/v1/queues', { ...list, diagnose: true }));
     const empty = list.search ? `No queue has "${list.search}" in its name.`
         : 'There are no queues here. Create one, or let a client declare it.';
     return html`
@@ -40,7 +50,7 @@ export function QueuesPage() {
             <${Search} label="Search queues" />
             <${ActionButton} kind="primary" action=${createQueue}>Create queue<//>
         <//>
-        <div class="card">
+        <div class="card wide-table">
             <${Loaded} resource=${queues}>
                 ${data => html`
                     <${Table} rows=${data.queues} rowKey=${queue => queue.queue} columns=${COLUMNS} empty=${empty} />

@@ -1,10 +1,11 @@
-import { addUser, changeUser, removeUser, revokePermission, revokeToken, setPermission } from '../actions/users.js';
+import { addUser, changeUser, createToken, removeUser, revokePermission, revokeToken, setPermission } from '../actions/users.js';
 import { ActionButton } from '../components/action.js';
 import { Badge, Card, Heading, Loaded } from '../components/parts.js';
 import { Pager, Search, Table, useListParameters } from '../components/table.js';
 import { time } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
+import { link } from '../lib/route.js';
 
 // The routes send all users and tokens at once, so they are read less often.
 const REFRESH_MS = 5_000;
@@ -13,7 +14,12 @@ const pattern = (title, id) =>
     ({ title, cell: each => (each[id] ? html`<code>${each[id]}</code>` : html`<span class="faint">nothing</span>`) });
 
 const USERS = [
-    { title: 'Name', cell: ({ user }) => user },
+    {
+        title: 'Name',
+        cell: ({ user, role, permissions }) => html`
+            <a href=${link('users', user)}>${user}</a>
+            ${role === 'none' && permissions.length === 0 && html` <${Badge} tone="warning">no permission yet<//>`}`,
+    },
     { title: 'Role', cell: ({ role }) => html`<${Badge} tone=${role === 'admin' ? 'accent' : ''}>${role}<//>` },
     { title: 'Password', cell: ({ hasPassword }) => (hasPassword ? 'yes' : 'no') },
 ];
@@ -34,6 +40,7 @@ const TOKENS = [
 const userButtons = each => html`
     <${ActionButton} kind="quiet" of=${each.user} action=${() => changeUser(each)}>Change<//>
     <${ActionButton} kind="quiet" of=${each.user} action=${() => setPermission(each.user)}>Permit<//>
+    <${ActionButton} kind="quiet" of="for ${each.user}" action=${() => createToken(each.user)}>New token<//>
     <${ActionButton} kind="quiet risky" of=${each.user} action=${() => removeUser(each.user)}>Remove<//>`;
 const permissionButtons = each => html`
     <${ActionButton} kind="quiet" of="${each.user} in ${each.vhost}" action=${() => setPermission(each.user, each)}>Change<//>
@@ -65,7 +72,7 @@ export function UsersPage() {
                     <${Table} rows=${permissions} rowKey=${each => `${each.user}:${each.vhost}`} columns=${PERMISSIONS}
                         buttons=${permissionButtons} empty="These users have no permissions." />
                 <//>
-                <${Card} title="Tokens" hint=${html`To create one for a program: <code>raftmq token create USER</code>`}>
+                <${Card} title="Tokens" hint="For programs, and for the logins of this console.">
                     <${Loaded} resource=${tokens}>
                         ${data => html`
                             <${Table} rows=${data.tokens.filter(token => shown.some(each => each.user === token.user))}

@@ -1,0 +1,117 @@
+using System.Globalization;
+using RaftMQ.Broker.History;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+
+namespace RaftMQ.Broker.Status;
+
+/// <summary>
+/// One queue at one moment, and its diagnosis. The diagnosis says what has happened in the last 5 to 10 seconds. The warnings of
+/// <see cref="QueueProblems"/> wait for minutes instead, because they ask for attention.
+/// </summary>
+/// <param name="Blocking">The message that the first blocked message waits for.</param>
+internal sealed record QueueCondition(QueueInfo Info, Reading Reading, long? OldestAgeMs, BlockingMessage? Blocking)
+{
+    private const int OutlinePoints = 30;
+    private const int MaxNamedConsumers = 3;
+
+    /// <summary>Of the arriving messages, a growing queue keeps more than this share. Less is noise.</summary>
+    private const double GrowingShare = 0.05;
+
+    /// <summary>Whether the diagnosis may name consumers.</summary>
+    public bool WaitsForConsumers => Counts is { Consumers: > 0, Held: > 0, Depth.Ready: > 0 } && Rate(Figure.Accepted) == 0;
+
+    private MessageCounts Counts => Reading.Counts;
+
+    private long Waiting => Counts.Ready + Counts.Blocked + Counts.Delayed;
+
+    /// <summary>Runs on the replica's thread, and looks only at the first message of each state.</summary>
+    /// <param name="nowMs">The log time.</param>
+    public static QueueCondition Of(QueueEngine queues, QueueInfo info, HistoryView history, long nowMs)
+    {
+        MessageCounts counts = queues.CountsOf(info.Name)!.Value;
+        long? oldestMs = ((MessageState[])[MessageState.Ready, MessageState.Held, MessageState.Blocked])
+            .SelectMany(state => queues.Messages(info.Name, state).Take(1)).Min(stored => (long?)stored.Message.PublishedMs);
+        return new QueueCondition(
+            info, new Reading(counts, history.Of(queues.StatisticsOf(info.Id)!.Value)),
+            oldestMs > nowMs ? 0 : nowMs - oldestMs,
+            counts.Blocked == 0 ? null
+                : BlockingMessage.Of(queues, queues.Messages(info.Name, MessageState.Blocking).First(), counts.Consumers));
+    }
+
+    /// <param name="consumers">Some consumers of the queue, with their names. May be empty.</param>
+    public QueueDiagnosis Diagnose(IEnumerable<ListedConsumer> consumers) => (Obstacle(consumers) ?? Movement()) with
+    {
+        Rates = Reading.Rates,
+        OldestAgeMs = OldestAgeMs,
+        Lengths = Reading.Trend.OutlineOf(Figure.Messages, OutlinePoints),
+    };
+
+    private static string Messages(long count) => Plural.Of(count, "message");
+
+    private static string PerSecond(double rate) => string.Create(CultureInfo.InvariantCulture, $"{rate:#,0.#}/s");
+
+    private double Rate(Figure figure) => Reading.Trend.RateOf(figure) ?? 0;
+
+    private QueueDiagnosis? Obstacle(IEnumerable<ListedConsumer> consumers) => Counts switch
+    {
+        _ when Info.Settings.IsStream => null,
+        { FullQueues: > 0 } => new("full", $"the queue is full with {Messages(Waiting)}, and refuses new ones"),
+        _ when Waiting > 0 && Waiting >= Info.Settings.MaxMessages =>
+            new("full", $"the queue is full with {Messages(Waiting)}, so each new message pushes one out"),
+        _ when Rate(Figure.Accepted) > 0 => null,
+
+        // A restarted consumer gets each held message again once, which is no loop.
+        _ when Waiting + Counts.Held > 0 && Rate(Figure.Redelivered) > Math.Max(Counts.Held, 1) / Samples.Interval.TotalSeconds =>
+            new("failing", $"messages are delivered again and again ({PerSecond(Rate(Figure.Redelivered))}); none is accepted"),
+        { Ready: > 0, Consumers: > 0 } => AtPrefetch([.. consumers.Where(each => each.Consumer.Held > 0)]),
+        { Ready: > 0 } when Rate(Figure.Delivered) == 0 =>
+            new("no-consumer", $"nobody is receiving, with {Messages(Counts.Ready)} ready{WhenFull()}"),
+        _ when Blocking is { } message => new("blocked-group", $"a group waits for message {message.Id}, which {message.Why}")
+        {
+            Session = consumers.Where(each => each.Consumer.Id == message.Stored.Holder).Select(each => each.Session)
+                .FirstOrDefault(),
+        },
+        _ => null,
+    };
+
+    private QueueDiagnosis AtPrefetch(ListedConsumer[] holders)
+    {
+        string who = Counts.Consumers == 1 ? "the only consumer"
+            : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
+        string names = string.Join(", ", holders.Take(MaxNamedConsumers)
+            .Select(each => $"{each.Client ?? each.Session} holds {each.Consumer.Held}"));
+        return new(
+            "at-prefetch",
+            $"{who} has used up its prefetch, and has accepted nothing for seconds, with {Messages(Counts.Ready)} ready"
+            + (names == "" ? "" : $": {names}") + (holders.Length > MaxNamedConsumers ? ", and others" : ""))
+        {
+            Session = holders is [var first, ..] ? first.Session : null,
+        };
+    }
+
+    private QueueDiagnosis Movement()
+    {
+        (double arriving, double accepted, double growth) = (Rate(Figure.Enqueued), Rate(Figure.Accepted), Rate(Figure.Ready));
+        string rates = $"{PerSecond(arriving)} arrive and {PerSecond(accepted)} are accepted";
+        return Counts switch
+        {
+            _ when Info.Settings.IsStream => new("stream", $"messages arrive at {PerSecond(arriving)}, and stay when read"),
+            _ when arriving > 0 && growth > GrowingShare * arriving => new("growing", $"the queue grows: {rates}{WhenFull()}"),
+            { Parked: > 0 } => new("parked", $"the queue keeps {Plural.Of(Counts.Parked, "parked message")} for a redrive"),
+            _ when accepted + Rate(Figure.Delivered) > 0 => new("flowing", $"messages flow: {rates}"),
+            { Counters.Published: 0 } => new("unused", QueueProblems.Unused),
+            _ => new("idle", "no message is ready"),
+        };
+    }
+
+    /// <summary>Assumes that the growth and the average size of a message stay as they are.</summary>
+    private string WhenFull()
+    {
+        double averageBytes = Math.Max(1, (double)Counts.Bytes / (Waiting + Counts.Held + Counts.Parked));
+        double?[] capacities = [Info.Settings.MaxMessages, Info.Settings.MaxBytes / averageBytes];
+        double? minutes = (capacities.Min() - Waiting) / Rate(Figure.Ready) / 60;
+        return minutes is not (> 0 and < 1e6) ? "" : "; at this rate it is full within " + (minutes < 120
+            ? Plural.Of((long)Math.Ceiling(minutes.Value), "minute") : Plural.Of((long)Math.Ceiling(minutes.Value / 60), "hour"));
+    }
+}

@@ -1,0 +1,39 @@
+// What the node says about one queue, and the button that helps (docs/reference/queues.md, "Diagnosis").
+import { bind } from '../actions/exchanges.js';
+import { receiveOne } from '../actions/messages.js';
+import { changeQueue, redrive } from '../actions/queues.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { link } from '../lib/route.js';
+import { ActionButton } from './action.js';
+import { Badge } from './parts.js';
+
+const button = (label, action) => html`<${ActionButton} action=${action}>${label}<//>`;
+
+// A change of the queue does not help against a policy.
+const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'policy')
+    ? html`<a href=${link('policies')}>Open the policies</a>` : button(label, () => changeQueue(queue)));
+
+const openConnection = ({ diagnosis: { session } }) =>
+    session && hasRole('monitor') && html`<a href=${link('connections', session)}>Open the connection</a>`;
+
+const STATES = {
+    full: { tone: 'critical', remedy: change('Raise the limit', 'maxMessages', 'maxBytes') },
+    failing: { tone: 'warning', remedy: change('Limit the failures', 'maxFailures') },
+    'at-prefetch': { tone: 'warning', remedy: openConnection },
+    'no-consumer': { tone: 'warning', remedy: ({ queue }) => button('Try to receive', () => receiveOne(queue)) },
+    'blocked-group': { tone: 'warning', remedy: openConnection },
+    growing: { tone: 'warning', remedy: change('Change the limit', 'maxMessages', 'maxBytes') },
+    parked: { tone: 'warning', remedy: queue => button('Redrive them', () => redrive(queue)) },
+    unused: { remedy: ({ queue }) => button('Bind to an exchange', () => bind({ queue })) },
+    flowing: { tone: 'good' },
+};
+
+export const StateBadge = ({ state }) => html`<${Badge} tone=${STATES[state]?.tone}>${state.replace('-', ' ')}<//>`;
+
+export const Diagnosis = ({ queue, queue: { diagnosis: { state, text } } }) => html`
+    <section class="card" aria-label="Diagnosis">
+        <ul class="problems">
+            <li><${StateBadge} state=${state} /><div><strong>${text}</strong></div>${STATES[state]?.remedy?.(queue)}</li>
+        </ul>
+    </section>`;

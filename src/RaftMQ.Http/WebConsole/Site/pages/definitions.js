@@ -1,0 +1,72 @@
+import { ActionButton } from '../components/action.js';
+import { Card, Facts, Heading } from '../components/parts.js';
+import { open, path, save } from '../lib/api.js';
+import { raftmq } from '../lib/command.js';
+import { bytes, count, number } from '../lib/format.js';
+import { html } from '../lib/preact.js';
+import { queryOf } from '../lib/route.js';
+
+const FILE = 'definitions.json';
+const SCOPE = { id: 'vhost', label: 'Only this virtual host', placeholder: 'the whole cluster', isWide: true };
+
+const pathOf = vhost => (vhost ? path`/api/definitions/${vhost}` : '/api/definitions');
+
+const exportFile = () => ({
+    title: 'Export definitions',
+    verb: 'Download',
+    text: 'The file of the whole cluster has the hashes of all passwords.',
+    fields: [SCOPE],
+    request: ({ vhost }) => ({ path: pathOf(vhost), file: FILE }),
+    command: ({ vhost }) => raftmq('definitions export', [FILE], { vhost }),
+    send: async request => (await open(request)).blob(),
+    done(file) {
+        save(file, FILE);
+        return `Downloaded ${bytes(file.size)}.`;
+    },
+});
+
+const requestOf = ({ upload, vhost, skip }, dryRun) =>
+    ({ method: 'POST', path: pathOf(vhost) + queryOf({ report: true, 'dry-run': dryRun, 'skip-unsupported': skip }), upload });
+const commandOf = ({ upload, vhost, skip }, dryRun) =>
+    raftmq('definitions import', [upload?.name ?? FILE], { vhost, dryRun, skipUnsupported: skip || undefined });
+
+const checkFile = () => ({
+    title: 'Import definitions',
+    verb: 'Check',
+    text: 'The check changes nothing. You see its report before you decide.',
+    fields: [
+        { id: 'upload', label: 'File', kind: 'file', isRequired: true, isWide: true },
+        SCOPE,
+        { id: 'skip', label: 'Leave out what RaftMQ does not support, such as shovels', kind: 'flag', isWide: true },
+    ],
+    request: values => requestOf(values, true),
+    command: values => commandOf(values, true),
+    done: (report, values) => ({
+        title: `Import ${values.upload.name}`,
+        verb: 'Import',
+        text: html`<${Report} ...${report} />`,
+        loss: 'The file replaces users, permissions and policies of the same name. A policy can remove waiting messages.',
+        request: () => requestOf(values),
+        command: () => commandOf(values),
+        done: result => ({ title: `Imported ${values.upload.name}`, text: html`<${Report} ...${result} />` }),
+    }),
+});
+
+function Report({ counts, skipped, warnings, omitted }) {
+    const noteOf = label => ({ kind, name, vhost, text }) =>
+        html`<p class="note warning"><strong>${label}:</strong> ${kind} ${name}${vhost && ` in ${vhost}`}: ${text}</p>`;
+    return html`
+        <div class="report">
+            <${Facts} facts=${Object.entries(counts).map(([kind, items]) => [kind, number(items)])} />
+            ${skipped.map(noteOf('Left out'))}
+            ${warnings.map(noteOf('Warning'))}
+            ${omitted > 0 && html`<p>And ${count(omitted, 'further note')}.</p>`}
+        </div>`;
+}
+
+export const DefinitionsPage = () => html`
+    <${Heading} title="Definitions" />
+    <${Card} title="Export" hint="Virtual hosts, queues, exchanges, bindings, policies and users as one file, without messages."
+        buttons=${html`<${ActionButton} action=${exportFile}>Export<//>`} />
+    <${Card} title="Import" hint="A file of RabbitMQ or RaftMQ. An import deletes no queue, and is safe to repeat."
+        buttons=${html`<${ActionButton} action=${checkFile}>Import<//>`} />`;

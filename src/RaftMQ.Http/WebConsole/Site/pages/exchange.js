@@ -1,0 +1,87 @@
+import { bind, deleteExchange } from '../actions/exchanges.js';
+import { headersField, publishToExchange, readHeaders } from '../actions/messages.js';
+import { ActionButton } from '../components/action.js';
+import { Bindings } from '../components/bindings.js';
+import { Fields, initialInputs } from '../components/fields.js';
+import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
+import { Pager, useListParameters } from '../components/table.js';
+import { inHost, path, send } from '../lib/api.js';
+import { count } from '../lib/format.js';
+import { html, useState } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { link, route } from '../lib/route.js';
+
+const ROUTE_FIELDS = [{ id: 'routingKey', label: 'Routing key', isWide: true }, headersField];
+
+export function ExchangePage() {
+    const { name } = route.value;
+    const resource = useResource(inHost(path`/v1/exchanges/${name}`));
+    return html`
+        <a class="back" href=${link('exchanges')}>All exchanges</a>
+        <${Heading} title=${name}>
+            ${resource.data?.internal === false && html`
+                <${ActionButton} kind="primary" action=${() => publishToExchange(name)}>Publish<//>`}
+            ${resource.data && !name.startsWith('amq.') && html`
+                <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
+        <//>
+        <${Loaded} resource=${resource}>
+            ${({ type, alternateExchange, internal, autoDelete }) => html`
+                <div class="pair">
+                    <${RouteTest} name=${name} />
+                    <${Card} title="Settings">
+                        <${Facts} facts=${[
+                            ['Type', type],
+                            ['Alternate', alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
+                            ['Only for other exchanges', internal ? 'yes' : 'no'],
+                            ['Delete with its last binding', autoDelete ? 'yes' : 'no'],
+                        ]} />
+                    <//>
+                </div>
+                <${ExchangeBindings} name=${name} />`}
+        <//>`;
+}
+
+function ExchangeBindings({ name }) {
+    const { offset, limit } = useListParameters();
+
+    // The route sends all bindings at once, so it is read less often.
+    const resource = useResource(inHost(path`/v1/exchanges/${name}/bindings`), { refreshMs: 10_000 });
+    return html`
+        <${Card} title="Bindings" buttons=${html`<${ActionButton} action=${() => bind({ exchange: name })}>Add binding<//>`}>
+            <${Loaded} resource=${resource}>
+                ${({ bindings }) => html`
+                    <${Bindings} bindings=${bindings.slice(offset, offset + limit)} hasTargets empty="Nothing is bound." />
+                    <${Pager} total=${bindings.length} />`}
+            <//>
+        <//>`;
+}
+
+function RouteTest({ name }) {
+    const [inputs, setInputs] = useState(initialInputs(ROUTE_FIELDS));
+    const [result, setResult] = useState({});
+    async function find(event) {
+        event.preventDefault();
+        const body = { routingKey: inputs.routingKey, headers: readHeaders(inputs.headers).headers };
+        const request = { method: 'POST', path: inHost(path`/v1/exchanges/${name}/route`), body };
+        setResult({ ...await send(request).catch(failure => ({ error: failure })), inputs });
+    }
+
+    const { error, queues, total } = result.inputs === inputs ? result : {};
+    return html`
+        <${Card} title="Where would this go?" hint="Nothing is published.">
+            <form class="inline" onSubmit=${find}>
+                <${Fields} fields=${ROUTE_FIELDS} inputs=${inputs} onChange=${setInputs} />
+                <div><button>Find queues</button></div>
+                <div role="status">
+                    ${error && html`<${Failure} error=${error} />`}
+                    ${total === 0 && html`<p class="note warning">No queue would get this message.</p>`}
+                    ${total > 0 && html`
+                        <p class="note">
+                            To ${count(total, 'queue')}
+                            ${queues.map((queue, index) => html`${index ? ', ' : ': '}<${QueueLink} name=${queue} />`)}
+                            ${total > queues.length && ', …'}
+                        </p>`}
+                </div>
+            </form>
+        <//>`;
+}

@@ -1,0 +1,75 @@
+import { ActionButton } from '../components/action.js';
+import { Card, Heading, Loaded } from '../components/parts.js';
+import { Pager, Search, Table, useListParameters } from '../components/table.js';
+import { path } from '../lib/api.js';
+import { raftmq } from '../lib/command.js';
+import { count } from '../lib/format.js';
+import { hasRole } from '../lib/login.js';
+import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
+import { link, queryOf, route } from '../lib/route.js';
+
+const COLUMNS = [
+    { title: 'Name', cell: ({ vhost }) => html`<a href=${link('vhosts', vhost)}>${vhost}</a>` },
+    {
+        title: 'Queues',
+        cell: ({ vhost, queues }) => html`<a href=${link('queues', '', { vhost })}>${count(queues, 'queue')}</a>`,
+    },
+];
+
+const create = () => ({
+    title: 'Create a virtual host',
+    verb: 'Create',
+    text: 'Only administrators can use it at once. Permit other users on the page Users.',
+    fields: [{ id: 'name', label: 'Name', isRequired: true, isWide: true }],
+    takesKey: true,
+    request: ({ name = 'NAME' }) => ({ method: 'PUT', path: path`/v1/vhosts/${name}` }),
+    command: ({ name = 'NAME' }) => raftmq('vhost create', [name]),
+    done: ({ vhost, created }) => (created ? `Created ${vhost}.` : `${vhost} exists already.`),
+});
+
+function remove(name) {
+    const queuesOf = now => now?.vhosts.find(({ vhost }) => vhost === name)?.queues;
+    return {
+        title: `Delete ${name}`,
+        verb: 'Delete',
+        reads: '/v1/vhosts',
+        loss: (_, now) => `Its ${count(queuesOf(now), 'queue')} will be lost with all messages, and so will its exchanges, `
+            + 'policies and permissions. Its connections will be closed.',
+        name,
+        takesKey: true,
+
+        // A user who has read "0 queues" must not lose one that has come since.
+        request: (_, now) => ({ method: 'DELETE', path: path`/v1/vhosts/${name}` + queryOf({ ifEmpty: !queuesOf(now) }) }),
+        command: () => raftmq('vhost delete', [name]),
+        done() {
+            if (route.value.vhost === name) {
+                location.assign(link('vhosts', '', { vhost: '/' }));
+            }
+
+            return `Deleted ${name}.`;
+        },
+    };
+}
+
+const buttonsOf = ({ vhost }) =>
+    vhost !== '/' && html`<${ActionButton} kind="quiet risky" of=${vhost} action=${() => remove(vhost)}>Delete<//>`;
+
+export function VirtualHostsPage() {
+    const { search, offset, limit } = useListParameters();
+    const resource = useResource('/v1/vhosts');
+    const found = resource.data?.vhosts.filter(({ vhost }) => vhost.includes(search));
+    return html`
+        <${Heading} title="Virtual hosts">
+            <${Search} label="Search names" />
+            ${hasRole('admin') && html`<${ActionButton} kind="primary" action=${create}>Create virtual host<//>`}
+        <//>
+        <${Card} title="Tenants" hint="Each has its own queues, exchanges and policies. Open a name to see its limits.">
+            <${Loaded} resource=${resource}>
+                ${() => html`
+                    <${Table} rows=${found.slice(offset, offset + limit)} rowKey=${each => each.vhost} columns=${COLUMNS}
+                        buttons=${hasRole('admin') && buttonsOf} empty="No virtual host was found." />
+                    <${Pager} total=${found.length} />`}
+            <//>
+        <//>`;
+}

@@ -1,0 +1,118 @@
+using System.Text;
+
+namespace RaftMQ.Browser.Tests.WebConsole;
+
+/// <summary>Virtual hosts, policies, definitions and tokens.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
+{
+    [BrowserFact]
+    public async Task A_tenant_is_created_limited_and_deleted()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "vhosts");
+
+        await tab.ActAsync("Create virtual host", "Created", ("Name", "a/tenant"));
+        await cluster.SendAsync("PUT /v1/queues/one?vhost=a%2Ftenant");
+        await tab.ShouldLookRightAsync("vhosts");
+        await tab.Link("a/tenant").ClickAsync();
+        await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", "77"));
+        await Expect(tab.Row("maxQueues").Locator("[data-title=Allowed]")).ToHaveTextAsync("77");
+        await tab.ShouldLookRightAsync("vhost");
+        await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", ""));
+        await Expect(tab.Row("maxQueues")).ToContainTextAsync("no limit");
+
+        await tab.GoAsync("vhosts");
+        await tab.BeginAsync("Delete a/tenant", ("Type a/tenant to confirm", "a/tenant"));
+        await Expect(tab.Dialog()).ToContainTextAsync("Its 1 queue will be lost");
+        await tab.FinishAsync("Deleted");
+        await Expect(tab.Row("a/tenant")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task Policies_keep_their_other_values_in_a_change_and_a_queue_says_where_its_settings_come_from()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/ruled", new { maxFailures = 3 });
+        await cluster.SendAsync(
+            "PUT /v1/policies/own", new { pattern = "ruled*", settings = new { maxBytes = (int?)null, allOrNone = false } });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies");
+
+        await tab.ActAsync("Change own", "Saved own", ("Message limit", "9"));
+        await tab.ActAsync("Add policy", "Saved new", ("Name", "new"), ("Pattern", "none"), ("Failure limit", "2"));
+        await tab.ActAsync(
+            "Add RabbitMQ policy", "Saved theirs", ("Name", "theirs"), ("Pattern", "^none$"),
+            ("Definition", "overflow=drop-head\ndead-letter-exchange=\"5\""));
+        await tab.ActAsync("Change theirs", "Saved theirs", ("Priority", "-4"));
+        await tab.ActAsync(
+            "Add operator policy", "Saved cap", ("Name", "cap"), ("Pattern", "^ruled"), ("Definition", "max-length=7"));
+
+        await Expect(tab.Row("ruled*").Locator("p")).ToHaveTextAsync(["maxMessages=9", "maxBytes=null", "allOrNone=false"]);
+        await Expect(tab.Row("theirs").Filter(new() { HasText = "-4" })).ToContainTextAsync("dead-letter-exchange=\"5\"");
+        await tab.ShouldLookRightAsync("policies");
+        await tab.GoAsync("queues/ruled");
+        await Expect(tab.Card("Settings").Locator("dd")).ToContainTextAsync(["3 argument", "none default", "7 policy"]);
+        await tab.Link("own").ClickAsync();
+        foreach (string name in (string[])["own", "new", "theirs", "cap"])
+        {
+            await tab.ActAsync($"Delete {name}", $"Deleted {name}");
+        }
+
+        await Expect(tab.Page.Locator("tbody tr")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task Definitions_are_checked_before_they_are_imported_and_can_be_exported()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "definitions");
+
+        await tab.BeginAsync("Import");
+        await CheckAsync("nowhere");
+        await Expect(tab.Dialog()).ToContainTextAsync("nothing was imported");
+        await CheckAsync("/");
+        await Expect(tab.Dialog()).ToContainTextAsync("Import shop.json");
+        (await cluster.NumberAsync("/v1/queues?search=imported", "total")).ShouldBe(0);
+        await tab.ShouldLookRightAsync("definitions");
+        await tab.SubmitAsync();
+        await Expect(tab.Dialog()).ToContainTextAsync("Imported shop.json");
+        await tab.Button("Close").ClickAsync();
+        IDownload file = await tab.Page.RunAndWaitForDownloadAsync(() => tab.ActAsync("Export", "Downloaded"));
+
+        (await File.ReadAllTextAsync(await file.PathAsync(), TestContext.Current.CancellationToken)).ShouldContain("imported");
+
+        async Task CheckAsync(string host)
+        {
+            string json = $$"""{"queues": [{"name": "imported", "vhost": "{{host}}", "durable": true}]}""";
+            await tab.Field("File").SetInputFilesAsync(
+                new FilePayload { Name = "shop.json", MimeType = "application/json", Buffer = Encoding.UTF8.GetBytes(json) });
+            await tab.SubmitAsync();
+        }
+    }
+
+    [BrowserFact]
+    public async Task A_new_token_logs_its_user_in_who_may_administer_nothing()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.AddUserAsync("robot", "none");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "users");
+        await Expect(tab.Row("robot")).ToContainTextAsync("no permission yet");
+        await tab.ActAsync("Permit robot", "Changed", ("Read", "^nothing"));
+        await tab.BeginAsync("New token for robot");
+        await tab.SubmitAsync();
+        string token = await tab.Dialog().Locator(".secret").InnerTextAsync();
+        await tab.ShouldLookRightAsync("token");
+        await tab.GoAsync("users/robot");
+        await tab.ActAsync("Change maxConnections", "Changed", ("Allowed", "5"));
+
+        await using Tab robot = await chromium.OpenConsoleAsync(cluster.Url(2), "policies");
+        await robot.LogInAsync("robot", token);
+
+        await robot.ActAsync("Add policy", "operator", ("Name", "mine"), ("Pattern", "none"), ("Failure limit", "2"));
+        await robot.GoAsync("definitions");
+        await robot.ActAsync("Export", "refused");
+        await robot.LoadAsync("vhosts/%2F");
+        await Expect(robot.Row("maxQueues")).ToBeVisibleAsync();
+        await Expect(robot.Page.Locator("main button")).ToHaveCountAsync(0);
+    }
+}

@@ -1,0 +1,93 @@
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+
+namespace RaftMQ.Browser.Tests.WebConsole;
+
+/// <summary>An operator finds out why a queue is stuck, and fixes the cause.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
+{
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    [BrowserFact]
+    public async Task A_hung_consumer_is_named_and_disconnected()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/hung");
+        await cluster.PublishAsync("hung", "a", "b", "c");
+        await using IConnection client = await cluster.ConnectAsync("sleeper", node: 3, user: "anna");
+        IChannel channel = await client.CreateChannelAsync(cancellationToken: Token);
+        await channel.BasicQosAsync(0, 2, global: false, Token);
+        await channel.BasicConsumeAsync("hung", autoAck: false, new AsyncEventingBasicConsumer(channel), Token);
+        await using Tab tab = await chromium.OpenAsync();
+
+        await tab.Page.GotoAsync(cluster.Url(1));
+        await tab.Link("Queues").ClickAsync();
+        await Expect(tab.Row("hung")).ToContainTextAsync("at prefetch");
+        await tab.Link("hung").ClickAsync();
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("sleeper at 127.0.0.1:");
+        await tab.Link("Open the connection").ClickAsync();
+        await Expect(tab.Card("Channels").Locator("td")).ToHaveTextAsync(["plain", "1", "2", "2"]);
+        await tab.ShouldLookRightAsync("connection");
+        await tab.ActAsync("Close sleeper", "Closed");
+
+        await Expect(tab.Page.Locator("main")).ToContainTextAsync("The connection is closed");
+        await cluster.SendAsync("DELETE /v1/queues/hung");
+    }
+
+    [BrowserFact]
+    public async Task A_full_queue_gets_a_higher_limit_and_its_JSON_is_indented_without_a_change()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/tight", new { maxMessages = 1 });
+        await cluster.PublishAsync("tight", """{"id":12345678901234567891,"a,\" b":[]}""");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/tight");
+
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("refuses new ones");
+        await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "10"));
+
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("nobody is receiving");
+        (await tab.Page.Locator(".messages pre").InnerTextAsync()).ShouldBe("""
+            {
+              "id": 12345678901234567891,
+              "a,\" b": []
+            }
+            """);
+    }
+
+    [BrowserFact]
+    public async Task A_missing_binding_is_found_without_publishing()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/refunds");
+        await cluster.SendAsync("PUT /v1/exchanges/money", new { type = "topic" });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/money");
+
+        await tab.Field("Routing key").FillAsync("refund.eu");
+        await tab.Button("Find queues").ClickAsync();
+        await Expect(tab.Card("Where would this go?")).ToContainTextAsync("No queue");
+        await tab.ActAsync("Add binding", "Bound", ("Queue", "refunds"), ("Routing key", "refund.*"));
+        await tab.Button("Find queues").ClickAsync();
+
+        await Expect(tab.Card("Where would this go?")).ToContainTextAsync("To 1 queue: refunds");
+        await tab.ShouldLookRightAsync("exchange");
+        (await cluster.NumberAsync("/v1/queues/refunds", "published")).ShouldBe(0);
+    }
+
+    [BrowserFact]
+    public async Task The_charts_begin_before_the_page_was_opened()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        long openedMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/orders");
+        await Expect(tab.Figure("Held")).ToHaveTextAsync("20");
+
+        long firstMs = await tab.Page.EvaluateAsync<long>(
+            """
+            import(new URL('lib/live.js', document.querySelector('script[type=module]').src))
+                .then(({ live }) => live.value.queueHistory[0].timeMs)
+            """);
+
+        firstMs.ShouldBeLessThan(openedMs);
+    }
+}

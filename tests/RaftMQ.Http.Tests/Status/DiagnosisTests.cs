@@ -1,0 +1,88 @@
+using RabbitMQ.Client;
+using RaftMQ.Http.Tests.Management.Statistics;
+
+namespace RaftMQ.Http.Tests.Status;
+
+/// <summary>A client uses node 1, and node 3 says what the queue is doing. A sample is five seconds old.</summary>
+public sealed class DiagnosisTests : IAsyncLifetime
+{
+    private WatchedCluster _cluster = null!;
+    private IChannel _channel = null!;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        _cluster = await WatchedCluster.StartAsync();
+        _channel = await _cluster.OpenAsync(1);
+        Dictionary<string, object?> arguments = new() { ["x-max-length"] = 100, ["x-max-per-group"] = 1 };
+        await _channel.QueueDeclareAsync("jobs", true, false, false, arguments, cancellationToken: Token);
+        await _cluster.SampleAsync();
+    }
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData(0, 0, "unused the queue is empty: no message has reached it yet")]
+    [InlineData(5, 0, "no-consumer nobody is receiving, with 5 messages ready; at this rate it is full within 2 minutes")]
+    [InlineData(6, 5, "growing the queue grows: 1.2/s arrive and 1/s are accepted; at this rate it is full within 9 minutes")]
+    [InlineData(5, 5, "flowing messages flow: 1/s arrive and 1/s are accepted")]
+    [InlineData(100, 0, "full the queue is full with 100 messages, so each new message pushes one out")]
+    public async Task The_diagnosis_follows_the_traffic(int published, int accepted, string expected)
+    {
+        await PublishAsync(published);
+        for (int i = 0; i < accepted; i++)
+        {
+            await _channel.BasicAckAsync(await ReceiveAsync(), multiple: false, Token);
+        }
+
+        (await DiagnoseAsync()).ShouldBe(expected);
+        (await _cluster.GetAsync(3, "/v1/queues?diagnose=true")).GetProperty("queues")[0].Show("diagnosis.lengths")
+            .ShouldBe($"[0,{published - accepted}]");
+    }
+
+    [Theory]
+    [InlineData(null, @"^at-prefetch the only consumer .* 1 message ready: .+ at 127\.0\.0\.1:\d+ holds 2$")]
+    [InlineData("a", "^blocked-group a group waits for message .* held by consumer 1-")]
+    public async Task A_consumer_that_hangs_is_reported_at_once(string? group, string expected)
+    {
+        await PublishAsync(3, group);
+        await _channel.BasicQosAsync(0, 2, false, Token);
+        await WatchedCluster.ConsumeAsync(_channel, "jobs", "worker");
+
+        (await DiagnoseAsync()).ShouldMatch(expected);
+        (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).Show("diagnosis.session").ShouldStartWith("1-");
+    }
+
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(6, true)]
+    public async Task A_message_that_keeps_returning_is_reported_although_no_failure_is_counted(int deliveries, bool isFailing)
+    {
+        await PublishAsync(1);
+        for (int i = 0; i < deliveries; i++)
+        {
+            await _channel.BasicRejectAsync(await ReceiveAsync(), requeue: true, Token);
+        }
+
+        (await DiagnoseAsync()).StartsWith("failing", StringComparison.Ordinal).ShouldBe(isFailing);
+    }
+
+    private async Task<ulong> ReceiveAsync() => (await _channel.BasicGetAsync("jobs", autoAck: false, Token))!.DeliveryTag;
+
+    private async Task PublishAsync(int count, string? group = null)
+    {
+        Dictionary<string, object?>? headers = group is null ? null : new() { ["x-group-id"] = group };
+        for (int i = 0; i < count; i++)
+        {
+            await _channel.BasicPublishAsync("", "jobs", false, new BasicProperties { Headers = headers }, new byte[1], Token);
+        }
+    }
+
+    private async Task<string> DiagnoseAsync()
+    {
+        // The reply comes after the earlier settlements of the channel.
+        await _channel.QueueDeclarePassiveAsync("jobs", Token);
+        return (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).Show("diagnosis.state", "diagnosis.text");
+    }
+}
