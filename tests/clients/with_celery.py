@@ -5,7 +5,6 @@ import sys
 import tempfile
 import threading
 import time
-import urllib.request
 
 from celery import Celery, chord
 
@@ -57,8 +56,10 @@ def handle(number):
 
 def check_groups():
     url = os.environ["RAFTMQ_URLS"].split()[0] + "/v1/policies/ordered"
-    policy = b'{"pattern": "celery", "settings": {"maxPerGroup": 1}}'
-    urllib.request.urlopen(urllib.request.Request(url, policy, {"Content-Type": "application/json"}, method="PUT")).close()
+    policy = '{"pattern": "celery", "settings": {"maxPerGroup": 1}}'
+    # The previous client may have just killed this node.
+    retries = ["--retry", "20", "--retry-delay", "1", "--retry-all-errors"]
+    subprocess.run(["curl", "--silent", "--fail", *retries, "-X", "PUT", "--json", policy, url], check=True, capture_output=True)
     tasks = [handle.apply_async((number,), headers={"x-group-id": f"customer-{number % 2}"}) for number in range(8)]
     places = [task.get(timeout=40) for task in tasks]
     assert places == [4, 0, 5, 1, 6, 2, 7, 3], places
