@@ -166,6 +166,13 @@ public static class Outcomes
             Reason.BadValue, $"the header {MessageGroup.Header} names no group", "use a text of 1 to 255 bytes, not a number"),
         Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\" is a stream") { Queue = queue },
         Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\" is an ordinary queue") { Queue = queue },
+        Refusal.NoSuchMessage => new Problem(Reason.NoSuchMessage) { Queue = queue },
+        Refusal.MessageHeld => new Problem(Reason.MessageHeld) { Queue = queue },
+        Refusal.NotParked => Problem.Of(Reason.BadValue, "the message is not parked", "move or delete it instead"),
+        Refusal.InvalidTarget => Problem.Of(
+            Reason.BadValue, "the target is missing, exclusive or a stream, or has the time to live 0",
+            "name another queue of this virtual host"),
+        Refusal.TargetFull => new Problem(Reason.QueueFull, "the target has no space, so the message stays where it is"),
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(
             Reason.BadValue, $"the offset is after the end of \"{queue}\"", $"use 0 to {reply.Limit}"),

@@ -53,6 +53,7 @@ internal static class CommandLine
         root.Add(ReceiveCommand.Build());
         root.Add(ReadCommand.Build());
         root.Add(PeekCommand.Build());
+        root.Add(MessageCommand.Build());
         root.Add(MigrateCommand.Build());
         root.Add(InspectCommand.Build());
         root.Add(BackupCommand.Build());

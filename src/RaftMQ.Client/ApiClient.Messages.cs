@@ -44,13 +44,34 @@ public sealed partial class ApiClient
     /// Reads the first messages that are in the given state, such as ready or parked. The queue does not change.
     /// </summary>
     public Task<ApiReply<PeekResponse>> PeekAsync(
-        string queue, string state, int limit, int maxBodyBytes, CancellationToken cancellation) =>
+        string queue, string state, int limit, int maxBodyBytes, string? search, CancellationToken cancellation) =>
         SendAsync<PeekResponse>(
             new(
                 HttpMethod.Get,
                 $"queues/{Segment(queue)}/messages?state={Uri.EscapeDataString(state)}&limit={limit}"
-                + $"&maxBodyBytes={maxBodyBytes}"),
+                + $"&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"),
             cancellation);
+
+    /// <summary>Reads one message with its whole payload, and changes nothing.</summary>
+    public Task<ApiReply<PeekResponse>> GetMessageAsync(string queue, string handle, CancellationToken cancellation) =>
+        SendAsync<PeekResponse>(new(HttpMethod.Get, PathOfMessage(queue, handle)), cancellation);
+
+    /// <summary>Deletes a message that no consumer holds.</summary>
+    public Task<ApiReply<EmptyResponse>> DeleteMessageAsync(string queue, string handle, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(new(HttpMethod.Delete, PathOfMessage(queue, handle)) { Key = NewKey() }, cancellation);
+
+    /// <summary>Makes a parked message ready again.</summary>
+    public Task<ApiReply<EmptyResponse>> RedriveMessageAsync(string queue, string handle, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(
+            new(HttpMethod.Post, $"{PathOfMessage(queue, handle)}/redrive") { Key = NewKey() }, cancellation);
+
+    /// <summary>Moves a message that no consumer holds to the end of a queue.</summary>
+    public Task<ApiReply<EmptyResponse>> MoveMessageAsync(
+        string queue, string handle, MoveMessageRequest move, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(
+            new(HttpMethod.Post, $"{PathOfMessage(queue, handle)}/move", ApiJson.Utf8(move)) { Key = NewKey() }, cancellation);
+
+    private static string PathOfMessage(string queue, string handle) => $"queues/{Segment(queue)}/messages/{Segment(handle)}";
 }
 
 /// <summary>The queue or the exchange to which messages are published.</summary>

@@ -48,6 +48,11 @@ public sealed partial class ApiClient
             new(HttpMethod.Post, $"queues/{Segment(queue)}/redrive{(toSource ? "?toSource=true" : "")}") { Key = NewKey() },
             cancellation);
 
+    /// <summary>Stops or resumes the deliveries of a queue.</summary>
+    public Task<ApiReply<ChangeQueueResponse>> PauseQueueAsync(string queue, bool isPaused, CancellationToken cancellation) =>
+        SendAsync<ChangeQueueResponse>(
+            new(HttpMethod.Post, $"queues/{Segment(queue)}/{(isPaused ? "pause" : "resume")}") { Key = NewKey() }, cancellation);
+
     /// <summary>Lists the first 1,000 AMQP consumers of a queue.</summary>
     public Task<ApiReply<ConsumerListResponse>> ListConsumersAsync(string queue, CancellationToken cancellation) =>
         SendAsync<ConsumerListResponse>(new(HttpMethod.Get, $"queues/{Segment(queue)}/consumers?limit={PageSize}"), cancellation);

@@ -25,6 +25,7 @@ namespace RaftMQ.Contracts;
 [JsonSerializable(typeof(ReceiveMessagesRequest))]
 [JsonSerializable(typeof(ReceiveResponse))]
 [JsonSerializable(typeof(PeekResponse))]
+[JsonSerializable(typeof(MoveMessageRequest))]
 [JsonSerializable(typeof(ReadStreamRequest))]
 [JsonSerializable(typeof(ReadStreamResponse))]
 [JsonSerializable(typeof(StoreOffsetRequest))]

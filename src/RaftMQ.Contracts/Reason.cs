@@ -49,6 +49,15 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NoSuchOffset = new(
         "no-such-offset", 404, "no offset is stored for this reader", "GET /v1/queues/{queue}/offsets lists the readers");
 
+    /// <summary>The queue has no message with this handle.</summary>
+    public static readonly Reason NoSuchMessage = new(
+        "no-such-message", 404, "the message is not in the queue", "it may have left; look at the queue again");
+
+    /// <summary>A client has received the message, and has not settled it.</summary>
+    public static readonly Reason MessageHeld = new(
+        "message-held", 409, "a consumer holds the message",
+        "pause the queue, then wait until the message returns or close the consumer's connection");
+
     /// <summary>The queue has no ready message.</summary>
     public static readonly Reason Empty = new("empty", 404, "the queue has no messages", "ask again later");
 
@@ -403,6 +412,8 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         IsStream,
         NotStream,
         NoSuchOffset,
+        NoSuchMessage,
+        MessageHeld,
         Empty,
         QueueFull,
         ClusterFull,

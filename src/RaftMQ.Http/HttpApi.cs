@@ -58,6 +58,7 @@ public static class HttpApi
         QueueEndpoints.Map(routes);
         PublishEndpoints.Map(routes);
         ReceiveEndpoints.Map(routes);
+        BrowseEndpoints.Map(routes);
         SettleEndpoints.Map(routes);
         StreamEndpoints.Map(routes);
         ExchangeEndpoints.Map(routes);

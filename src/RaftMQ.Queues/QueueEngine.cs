@@ -351,6 +351,10 @@ public sealed partial class QueueEngine
     public Origin? OriginOf(QueueName name, in StoredMessage stored) =>
         _state.Queues.Find(name)?.Messages.OriginOf(stored.Position, stored.Message);
 
+    /// <summary>The message with a handle, in any state; null if the queue does not have it.</summary>
+    public StoredMessage? FindMessage(QueueName name, MessageHandle handle) => _state.Queues.Find(name) is { } queue
+        && queue.Id == handle.QueueId && queue.Messages.TryGet(handle.Position, out StoredMessage stored) ? stored : null;
+
     /// <summary>All virtual hosts, the default one first. The list is immutable, so any thread may read it.</summary>
     public VirtualHostList VirtualHosts() => _state.VirtualHosts.All;
 
@@ -423,5 +427,5 @@ public sealed partial class QueueEngine
     }
 
     private static bool HasMessagesToReceive(Queue? queue) =>
-        queue is not null && queue.Messages.Ready + queue.Messages.Isolated > 0;
+        queue is { IsPaused: false } && queue.Messages.Ready + queue.Messages.Isolated > 0;
 }

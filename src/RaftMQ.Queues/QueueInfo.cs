@@ -17,6 +17,9 @@ public sealed record QueueInfo(
     /// <summary>The type and arguments of the queue, including the changes that were made after its declaration.</summary>
     public QueueDeclaration Declaration { get; init; } = QueueDeclaration.Default;
 
+    /// <summary>See <see cref="Operations.PauseQueue"/>.</summary>
+    public bool IsPaused { get; init; }
+
     /// <summary>The settings that the queue would have without policies.</summary>
     public QueueSettings Declared => Declaration.Settings;
 

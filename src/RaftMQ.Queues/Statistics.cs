@@ -50,6 +50,9 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
 
     /// <summary>Whether a consumer would get a new message at once.</summary>
     public bool HasFreeConsumer { get; init; }
+
+    /// <summary>Whether one more message of average size would be refused, or would evict a message.</summary>
+    public bool IsAtLimit { get; init; }
 }
 
 /// <summary>An amount for each state of messages, as RabbitMQ counts them.</summary>

@@ -1,6 +1,5 @@
 using System.Text;
 using RaftMQ.Broker.Security;
-using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
 using RaftMQ.Node.Telemetry;
@@ -196,47 +195,6 @@ public sealed partial class BrokerSession
         }
     }
 
-    /// <summary>
-    /// Reads the first messages that are in the given state, without receiving them. Needs the read permission.
-    /// </summary>
-    /// <param name="maxBytes">The maximum total size of the messages, in bytes. A single message may be larger.</param>
-    public async Task<PeekedMessage[]> PeekAsync(
-        QueueName queue, MessageState state, int maxMessages, int maxBytes)
-    {
-        await Caller.RequireReadAsync(queue, Aborted);
-        StoredMessage[]? found = null;
-        bool[] haveGroups = [];
-        BlockingMessage[]? blocking = null;
-        IReadOnlyList<ReceivedMessage> messages =
-            await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
-        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
-            : [.. messages.Select((message, place) => new PeekedMessage(
-                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null, blocking?[place].Why))];
-
-        Delivery[] Find(QueueEngine engine)
-        {
-            if (engine.FindQueue(queue) is not { } info)
-            {
-                return [];
-            }
-
-            long bytes = 0;
-            found =
-            [
-                .. engine.Messages(queue, state).Take(maxMessages)
-                    .TakeWhile((stored, place) => (bytes += stored.Message.Length) <= maxBytes || place == 0),
-            ];
-            haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
-            blocking = state != MessageState.Blocking ? null
-                : Array.ConvertAll(found, stored => BlockingMessage.Of(engine, stored, info.Subscribed));
-            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
-            {
-                Origin = engine.OriginOf(queue, stored),
-                IsOfStream = info.Settings.IsStream,
-            });
-        }
-    }
-
     /// <summary>Checks all messages before any is submitted, and waits while the user has too many messages in flight.</summary>
     private async Task<(QueueRequest[] Requests, bool HasTurn)> AdmitAsync(
         IReadOnlyList<NewMessage> messages, string? key, bool isConfirmed)
@@ -379,11 +337,6 @@ public sealed partial class BrokerSession
         }
     }
 }
-
-/// <summary>A message that stays in its queue, with its holder.</summary>
-/// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
-/// <param name="Why">For <see cref="MessageState.Blocking"/>: why the message still blocks its group.</param>
-public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why);
 
 /// <summary>The options of a receive request.</summary>
 /// <param name="MaxMessages">1 to <see cref="BrokerSession.MaxReceivedMessages"/>.</param>

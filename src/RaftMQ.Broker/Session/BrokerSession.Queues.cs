@@ -93,6 +93,10 @@ public sealed partial class BrokerSession
             IncludesParked = includeParked,
         });
 
+    /// <summary>Stops or resumes the deliveries of a queue. Needs the configure permission.</summary>
+    public async Task PauseAsync(QueueName queue, bool isPaused, string? key = null) =>
+        await ExecuteAsync(new PauseQueue(queue, isPaused), $"{queue}", key);
+
     /// <summary>Makes the parked messages of a queue ready again.</summary>
     /// <param name="toSource">Whether to send the queue's dead letters back to their source queues instead.</param>
     /// <returns>The number of moved messages.</returns>

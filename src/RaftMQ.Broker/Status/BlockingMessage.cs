@@ -16,7 +16,7 @@ internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node,
     private string State => Stored.Holder switch
     {
         0 or Holder.Isolated when !HasConsumers => "is ready, but no consumer is subscribed",
-        0 => "is ready, but the consumers are busy",
+        0 => "is ready, but the consumers are busy or paused",
         Holder.Isolated => "waits for a consumer that holds no other message",
         Holder.Delayed => $"waits for a retry{Until}",
         Holder.DeadLetter => "is a dead letter that has not left yet",

@@ -9,31 +9,43 @@ namespace RaftMQ.Broker.Status;
 /// One queue at one moment, and its diagnosis. The diagnosis says what has happened in the last 5 to 10 seconds. The warnings of
 /// <see cref="QueueProblems"/> wait for minutes instead, because they ask for attention.
 /// </summary>
+/// <param name="Heads">The first message of each state, except parked.</param>
 /// <param name="Blocking">The message that the first blocked message waits for.</param>
-internal sealed record QueueCondition(QueueInfo Info, Reading Reading, long? OldestAgeMs, BlockingMessage? Blocking)
+internal sealed record QueueCondition(
+    QueueInfo Info, Reading Reading, bool IsAtLimit, StoredMessage[] Heads, long? OldestAgeMs, BlockingMessage? Blocking)
 {
     private const int OutlinePoints = 30;
     private const int MaxNamedConsumers = 3;
+    private const int ManyDeliveries = 4;
+    private const int LongHoldMs = 30_000;
 
     /// <summary>Of the arriving messages, a growing queue keeps more than this share. Less is noise.</summary>
     private const double GrowingShare = 0.05;
 
     /// <summary>Whether the diagnosis may name consumers.</summary>
-    public bool WaitsForConsumers => Counts is { Consumers: > 0, Held: > 0, Depth.Ready: > 0 } && Rate(Figure.Accepted) == 0;
+    public bool WaitsForConsumers => Counts is { Consumers: > 0, Held: > 0 } && Rate(Figure.Accepted) == 0;
 
     private MessageCounts Counts => Reading.Counts;
 
     private long Waiting => Counts.Ready + Counts.Blocked + Counts.Delayed;
+
+    /// <summary>Whether more messages were delivered than are held. The consumers then work, even if they reject all.</summary>
+    private bool HasTurnover => Rate(Figure.Delivered) * Samples.Interval.TotalSeconds > Counts.Held + 1;
+
+    private string Who => Counts.Consumers == 1 ? "the only consumer"
+        : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
 
     /// <summary>Runs on the replica's thread, and looks only at the first message of each state.</summary>
     /// <param name="nowMs">The log time.</param>
     public static QueueCondition Of(QueueEngine queues, QueueInfo info, HistoryView history, long nowMs)
     {
         MessageCounts counts = queues.CountsOf(info.Name)!.Value;
-        long? oldestMs = ((MessageState[])[MessageState.Ready, MessageState.Held, MessageState.Blocked])
-            .SelectMany(state => queues.Messages(info.Name, state).Take(1)).Min(stored => (long?)stored.Message.PublishedMs);
+        QueueStatistics statistics = queues.StatisticsOf(info.Id)!.Value;
+        MessageState[] states = [MessageState.Ready, MessageState.Held, MessageState.Blocked, MessageState.Delayed];
+        StoredMessage[] heads = [.. states.SelectMany(state => queues.Messages(info.Name, state).Take(1))];
+        long? oldestMs = heads.Where(head => head.State != MessageState.Delayed).Min(head => (long?)head.Message.PublishedMs);
         return new QueueCondition(
-            info, new Reading(counts, history.Of(queues.StatisticsOf(info.Id)!.Value)),
+            info, new Reading(counts, history.Of(statistics)), statistics.IsAtLimit, heads,
             oldestMs > nowMs ? 0 : nowMs - oldestMs,
             counts.Blocked == 0 ? null
                 : BlockingMessage.Of(queues, queues.Messages(info.Name, MessageState.Blocking).First(), counts.Consumers));
@@ -51,20 +63,33 @@ internal sealed record QueueCondition(QueueInfo Info, Reading Reading, long? Old
 
     private static string PerSecond(double rate) => string.Create(CultureInfo.InvariantCulture, $"{rate:#,0.#}/s");
 
+    private static QueueDiagnosis Naming(IEnumerable<ListedConsumer> consumers, string state, string text)
+    {
+        ListedConsumer[] holders = [.. consumers.Where(each => each.Consumer.Held > 0)];
+        string names = string.Join(", ", holders.Take(MaxNamedConsumers)
+            .Select(each => $"{each.Client ?? each.Session} holds {each.Consumer.Held}"));
+        return holders is not [var first, ..] ? new(state, text)
+            : new(state, $"{text}: {names}{(holders.Length > MaxNamedConsumers ? ", …" : "")}") { Session = first.Session };
+    }
+
     private double Rate(Figure figure) => Reading.Trend.RateOf(figure) ?? 0;
 
     private QueueDiagnosis? Obstacle(IEnumerable<ListedConsumer> consumers) => Counts switch
     {
         _ when Info.Settings.IsStream => null,
+        _ when Info.IsPaused => new(
+            "paused",
+            $"deliveries are paused, with {Messages(Waiting)} waiting{(Counts.FullQueues > 0 ? "; it is full" : WhenFull())}"),
         { FullQueues: > 0 } => new("full", $"the queue is full with {Messages(Waiting)}, and refuses new ones"),
-        _ when Waiting > 0 && Waiting >= Info.Settings.MaxMessages =>
+        _ when Waiting > 0 && IsAtLimit =>
             new("full", $"the queue is full with {Messages(Waiting)}, so each new message pushes one out"),
         _ when Rate(Figure.Accepted) > 0 => null,
-
-        // A restarted consumer gets each held message again once, which is no loop.
-        _ when Waiting + Counts.Held > 0 && Rate(Figure.Redelivered) > Math.Max(Counts.Held, 1) / Samples.Interval.TotalSeconds =>
-            new("failing", $"messages are delivered again and again ({PerSecond(Rate(Figure.Redelivered))}); none is accepted"),
-        { Ready: > 0, Consumers: > 0 } => AtPrefetch([.. consumers.Where(each => each.Consumer.Held > 0)]),
+        _ when Heads.Where(IsRepeated).Select(head => head.Message).ToArray() is [var message, ..] => new(
+            "failing",
+            $"message {message.Entry}-{message.Offset} was delivered {message.DeliveryCount:N0} times, and none is accepted"),
+        { Ready: > 0, Consumers: > 0 } when !HasTurnover => Naming(
+            consumers, "at-prefetch",
+            $"{Who} has used up its prefetch, and has accepted nothing for seconds, with {Messages(Counts.Ready)} ready"),
         { Ready: > 0 } when Rate(Figure.Delivered) == 0 =>
             new("no-consumer", $"nobody is receiving, with {Messages(Counts.Ready)} ready{WhenFull()}"),
         _ when Blocking is { } message => new("blocked-group", $"a group waits for message {message.Id}, which {message.Why}")
@@ -72,23 +97,13 @@ internal sealed record QueueCondition(QueueInfo Info, Reading Reading, long? Old
             Session = consumers.Where(each => each.Consumer.Id == message.Stored.Holder).Select(each => each.Session)
                 .FirstOrDefault(),
         },
+        { Ready: 0, Held: > 0 } when OldestAgeMs >= LongHoldMs && !HasTurnover => Naming(
+            consumers, "holding", $"the consumers hold {Messages(Counts.Held)}, and have accepted nothing for seconds"),
         _ => null,
     };
 
-    private QueueDiagnosis AtPrefetch(ListedConsumer[] holders)
-    {
-        string who = Counts.Consumers == 1 ? "the only consumer"
-            : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
-        string names = string.Join(", ", holders.Take(MaxNamedConsumers)
-            .Select(each => $"{each.Client ?? each.Session} holds {each.Consumer.Held}"));
-        return new(
-            "at-prefetch",
-            $"{who} has used up its prefetch, and has accepted nothing for seconds, with {Messages(Counts.Ready)} ready"
-            + (names == "" ? "" : $": {names}") + (holders.Length > MaxNamedConsumers ? ", and others" : ""))
-        {
-            Session = holders is [var first, ..] ? first.Session : null,
-        };
-    }
+    private bool IsRepeated(StoredMessage head) => head.Message.DeliveryCount >= ManyDeliveries
+        && (head.State is MessageState.Held or MessageState.Delayed || Rate(Figure.Redelivered) > 0);
 
     private QueueDiagnosis Movement()
     {
@@ -101,7 +116,7 @@ internal sealed record QueueCondition(QueueInfo Info, Reading Reading, long? Old
             { Parked: > 0 } => new("parked", $"the queue keeps {Plural.Of(Counts.Parked, "parked message")} for a redrive"),
             _ when accepted + Rate(Figure.Delivered) > 0 => new("flowing", $"messages flow: {rates}"),
             { Counters.Published: 0 } => new("unused", QueueProblems.Unused),
-            _ => new("idle", "no message is ready"),
+            _ => new("idle", $"no message is ready; {Counts.Held:N0} held, {Counts.Delayed:N0} delayed"),
         };
     }
 

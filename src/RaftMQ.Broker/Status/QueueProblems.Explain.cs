@@ -21,7 +21,7 @@ public static partial class QueueProblems
 
         IEnumerable<string?> findings = info.NextOffset is not null ? OfStream(facts, info) :
         [
-            Ready(facts.Argument, info),
+            info.Paused == true ? ResumeAdvice(facts.Argument) : Ready(facts.Argument, info),
             Held(facts, info),
             Delayed(facts, info),
             Blocked(facts.Argument, info),

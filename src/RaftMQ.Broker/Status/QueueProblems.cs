@@ -34,6 +34,9 @@ public static partial class QueueProblems
             messages => $"is full with {Plural.Of(messages, "message")}, and refuses new ones",
             queue => $"consume messages, or raise the limit with raftmq queue set {queue}"),
         new(
+            "paused", host => host.Paused, "are paused", "ready",
+            messages => $"is paused, with {Plural.Of(messages, "ready message")}", ResumeAdvice),
+        new(
             "parked", host => host.Parked, "have parked messages", "parked",
             messages => $"has {Plural.Of(messages, "parked message")}",
             queue => $"to see them: raftmq peek {queue} --state parked; to try again: raftmq queue redrive {queue}"),
@@ -68,7 +71,8 @@ public static partial class QueueProblems
             return;
         }
 
-        if (counts.Blocked > 0)
+        bool isPaused = counts.Ready > 0 && !queues.CanReceiveFrom(name);
+        if (counts.Blocked > 0 && !isPaused)
         {
             CheckGroups(host, name, counts, queues, queues.LastTimeMs + idleMs);
         }
@@ -83,7 +87,11 @@ public static partial class QueueProblems
             host.Parked.Add(name, counts.Parked);
         }
 
-        if (counts is { Ready: > 0, Depth.Ready: >= UnreadMessages, Consumers: 0, Held: 0 }
+        if (isPaused)
+        {
+            host.Paused.Add(name, counts.Ready);
+        }
+        else if (counts is { Ready: > 0, Depth.Ready: >= UnreadMessages, Consumers: 0, Held: 0 }
             && queues.UnusedMsOf(name) + idleMs >= UnreadMs)
         {
             host.Unread.Add(name, counts.Depth.Ready);
@@ -146,6 +154,8 @@ public static partial class QueueProblems
             host.Unlimited.Add(name, counts.InStreams);
         }
     }
+
+    private static string ResumeAdvice(string queue) => $"to deliver again: raftmq queue resume {queue}";
 
     private static string RetentionAdvice(string queue) =>
         $"limit it before it fills the cluster: raftmq queue set {queue} --max-bytes N, or --time-to-live-ms N";

@@ -98,6 +98,8 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     public WorstQueues Parked { get; } = new();
 
+    public WorstQueues Paused { get; } = new();
+
     /// <summary>Queues with many ready messages that nobody receives.</summary>
     public WorstQueues Unread { get; } = new();
 

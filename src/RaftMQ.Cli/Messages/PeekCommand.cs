@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using RaftMQ.Broker;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
@@ -28,14 +29,27 @@ internal static class PeekCommand
             DefaultValueFactory = _ => "ready",
         };
         Option<int?> most = SharedOptions.Number("--max", "The maximum number of messages. [default: 10]", "N", 100);
+        var search = new Option<string>("--search")
+        {
+            Description = "Only messages with this text in the body, or in a header as NAME=VALUE. Examines up to 5,000.",
+            HelpName = "TEXT",
+        };
         var command = new CommandWithExample(
-            "peek", "Show messages of a queue. Nothing changes.", "raftmq peek jobs --state parked") { queue, state, most };
+            "peek", "Show messages of a queue. Nothing changes.", "raftmq peek jobs --state parked")
+        {
+            queue, state, most, search,
+        };
         return command.Runs(async call =>
         {
             int bodyBytes = Console.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
-            ApiReply<PeekResponse> reply =
-                await call.Api.PeekAsync(call.Get(queue), call.Get(state)!, call.Get(most) ?? 10, bodyBytes, call.Cancellation);
+            ApiReply<PeekResponse> reply = await call.Api.PeekAsync(
+                call.Get(queue), call.Get(state)!, call.Get(most) ?? 10, bodyBytes, call.Get(search), call.Cancellation);
             IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
+            if (reply.Value.Searched is { } searched)
+            {
+                Console.Error.WriteLine($"searched the first {Plural.Of(searched, $"{call.Get(state)} message")}");
+            }
+
             if (call.IsJson)
             {
                 foreach (JsonElement message in reply.Items("messages"))
@@ -45,7 +59,7 @@ internal static class PeekCommand
             }
             else
             {
-                call.Print(reply, TableOf(messages), $"no {call.Get(state)} messages");
+                call.Print(reply, TableOf(messages), $"no {(call.Get(search) is null ? call.Get(state) : "matching")} messages");
             }
         });
     }
@@ -56,6 +70,7 @@ internal static class PeekCommand
         (string Title, Func<PeekedMessageResponse, string?> Cell)[] columns =
         [
             ("id", message => message.Id),
+            ("handle", message => message.Handle),
             ("published", message => TimeText.Of(message.PublishedMs)),
             ("until", message => message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
             ("failures", message => $"{message.Failures}"),

@@ -54,13 +54,20 @@ internal static class ExplainCommand
                 : [.. (await call.Api.ListQueueBindingsAsync(queue, call.Cancellation)).Value.Bindings],
             FirstReturn = info.Held == 0 ? null : await FirstDeadlineAsync(call, queue, "held"),
             FirstReady = info.Delayed == 0 ? null : await FirstDeadlineAsync(call, queue, "delayed"),
-            Blocking = info.Blocked == 0 ? []
-                : (await call.Api.PeekAsync(queue, "blocking", MaxGroups, maxBodyBytes: 0, call.Cancellation)).Value.Messages,
+            Blocking = info.Blocked == 0 ? [] : await PeekAsync(call, queue, "blocking", MaxGroups),
             Policy = info.Policy is { } policy ? Found(await call.Api.GetPolicyAsync(policy, call.Cancellation)) : null,
             DeadLetterQueue = deadLetters is null ? null : Found(await call.Api.GetQueueAsync(deadLetters, call.Cancellation)),
             HasDeadLetterExchange = exchange is not null
                 && Found(await call.Api.GetExchangeAsync(exchange, call.Cancellation)) is not null,
         };
+    }
+
+    /// <summary>A monitor may not look at messages, and still gets the other findings.</summary>
+    private static async Task<IReadOnlyList<PeekedMessageResponse>> PeekAsync(ApiCall call, string queue, string state, int max)
+    {
+        ApiReply<PeekResponse> reply =
+            await call.Api.PeekAsync(queue, state, max, maxBodyBytes: 0, search: null, call.Cancellation);
+        return reply.Is(Reason.NotPermitted) || reply.ExitCode == ExitCode.AccessRefused ? [] : reply.Value.Messages;
     }
 
     private static T? Found<T>(ApiReply<T> reply)
@@ -72,8 +79,8 @@ internal static class ExplainCommand
     /// </summary>
     private static async Task<string?> FirstDeadlineAsync(ApiCall call, string queue, string state)
     {
-        PeekResponse first = (await call.Api.PeekAsync(queue, state, MaxPeeked, maxBodyBytes: 0, call.Cancellation)).Value;
-        return first.Messages.Min(message => message.UntilMs) is { } until
+        IReadOnlyList<PeekedMessageResponse> first = await PeekAsync(call, queue, state, MaxPeeked);
+        return first.Min(message => message.UntilMs) is { } until
             ? TimeText.Of(DateTimeOffset.FromUnixTimeMilliseconds(until)) : null;
     }
 }

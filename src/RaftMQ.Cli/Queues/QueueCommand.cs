@@ -21,6 +21,8 @@ internal static class QueueCommand
         Purge(),
         Delete(),
         Redrive(),
+        Pause("pause", "Stop the deliveries of a queue. Publishes go on.", isPaused: true),
+        Pause("resume", "Deliver the messages of a paused queue again.", isPaused: false),
         ExplainCommand.Build(),
         Consumers(),
         OffsetsCommand.Build(),
@@ -135,6 +137,13 @@ internal static class QueueCommand
             string done = call.Get(toSource) ? "sent back" : "ready again";
             call.Print(reply, $"{Plural.Of(reply.Value.Messages, "message")} {done}");
         });
+    }
+
+    private static Command Pause(string verb, string description, bool isPaused)
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        return new CommandWithExample(verb, description, $"raftmq queue {verb} jobs") { queue }.Runs(async call =>
+            call.Print(await call.Api.PauseQueueAsync(call.Get(queue), isPaused, call.Cancellation), $"{verb}d"));
     }
 
     private static Command Delete()

@@ -25,7 +25,11 @@ public sealed record ReceiveResponse(IReadOnlyList<ReceivedMessageResponse> Mess
 /// <summary>
 /// The peeked messages, which stay in their queue. Together they have at most 1 MiB, unless a single message is larger.
 /// </summary>
-public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages);
+public sealed record PeekResponse(IReadOnlyList<PeekedMessageResponse> Messages)
+{
+    /// <summary>With the parameter "search": how many messages were examined.</summary>
+    public int? Searched { get; init; }
+}
 
 /// <summary>The fields that received and peeked messages have in common.</summary>
 public abstract record MessageResponse
@@ -90,6 +94,15 @@ public sealed record PeekedMessageResponse : MessageResponse
     [AllowedValues("ready", "held", "delayed", "blocked", "parked")]
     public required string State { get; init; }
 
+    /// <summary>Names the message in this queue, for a request that deletes, moves or redrives it.</summary>
+    public string? Handle { get; init; }
+
+    /// <summary>
+    /// The other properties that an AMQP publisher has set: contentEncoding, deliveryMode, priority, expiration, timestamp,
+    /// userId, appId and clusterId. Missing if there are none.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? Properties { get; init; }
+
     /// <summary>The group of the message, in a queue with groups.</summary>
     public string? Group { get; init; }
 
@@ -111,3 +124,12 @@ public sealed record PeekedMessageResponse : MessageResponse
 public sealed record DeathResponse(
     string Queue, [property: AllowedValues("expired", "rejected", "failures", "queue-full")] string Reason, long Count,
     long FirstMs);
+
+/// <summary>Where a message goes.</summary>
+[Example("""{"queue": "later"}""")]
+public sealed record MoveMessageRequest
+{
+    /// <summary>The name of a queue in the same virtual host.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public required string Queue { get; init; }
+}

@@ -42,6 +42,9 @@ public sealed record QueueResponse(
     /// <summary>Of a stream: the first 100 named readers. Missing in a list of queues.</summary>
     public IReadOnlyList<OffsetResponse>? Offsets { get; init; }
 
+    /// <summary>True while the deliveries are paused; otherwise missing.</summary>
+    public bool? Paused { get; init; }
+
     /// <summary>Only with the parameter "diagnose".</summary>
     public QueueDiagnosis? Diagnosis { get; init; }
 }
@@ -51,8 +54,8 @@ public sealed record QueueResponse(
 /// <param name="Text">One sentence for people. Its words may change.</param>
 public sealed record QueueDiagnosis(
     [property: AllowedValues(
-        "stream", "full", "failing", "at-prefetch", "no-consumer", "blocked-group", "growing", "parked", "flowing", "unused",
-        "idle")]
+        "stream", "paused", "full", "failing", "at-prefetch", "no-consumer", "blocked-group", "holding", "growing", "parked",
+        "flowing", "unused", "idle")]
     string State,
     string Text)
 {

@@ -36,6 +36,8 @@ internal static class QueueEndpoints
         api.MapDelete("/v1/queues/{queue}", DeleteQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapPost("/v1/queues/{queue}/purge", PurgeQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapPost("/v1/queues/{queue}/redrive", RedriveQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/pause", PauseQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapPost("/v1/queues/{queue}/resume", ResumeQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapGet("/v1/queues/{queue}/consumers", ListConsumersAsync).AndHead().Requires(Requirement.SeesVirtualHost);
     }
 
@@ -134,6 +136,20 @@ internal static class QueueEndpoints
         BrokerSession session, string queue, IdempotencyKey key, bool toSource = false) =>
         Count(await session.RedriveAsync(session.QueueNamed(queue), toSource, key.Text));
 
+    /// <summary>Stop the deliveries of a queue. Publishes and settlements go on.</summary>
+    internal static async Task<Ok<ChangeQueueResponse>> PauseQueueAsync(BrokerSession session, string queue, IdempotencyKey key)
+    {
+        await session.PauseAsync(session.QueueNamed(queue), isPaused: true, key.Text);
+        return TypedResults.Ok(new ChangeQueueResponse(queue));
+    }
+
+    /// <summary>Deliver the messages of a paused queue again.</summary>
+    internal static async Task<Ok<ChangeQueueResponse>> ResumeQueueAsync(BrokerSession session, string queue, IdempotencyKey key)
+    {
+        await session.PauseAsync(session.QueueNamed(queue), isPaused: false, key.Text);
+        return TypedResults.Ok(new ChangeQueueResponse(queue));
+    }
+
     /// <summary>List the AMQP consumers of a queue on all nodes.</summary>
     /// <param name="limit">The maximum number of consumers in the response.</param>
     /// <param name="clients">Ask their nodes for the names and addresses of the clients.</param>
@@ -154,6 +170,7 @@ internal static class QueueEndpoints
         queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true))
     {
         Blocked = queue.Blocked,
+        Paused = queue.IsPaused ? true : null,
         FirstOffset = queue.Offsets?.First,
         NextOffset = queue.Offsets?.Next,
     };

@@ -43,6 +43,8 @@ public enum OperationKind : byte
     SetTopicPermission = 33,
     DeleteTopicPermission = 34,
     StoreOffset = 35,
+    ChangeMessage = 36,
+    PauseQueue = 37,
 #pragma warning restore CS1591
 }
 
@@ -109,6 +111,8 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.SetTopicPermission => new Of<SetTopicPermission>(),
         OperationKind.DeleteTopicPermission => new Of<DeleteTopicPermission>(),
         OperationKind.StoreOffset => new Of<StoreOffset>(),
+        OperationKind.ChangeMessage => new Of<ChangeMessage>(),
+        OperationKind.PauseQueue => new Of<PauseQueue>(),
     };
 #pragma warning restore CS8524
 

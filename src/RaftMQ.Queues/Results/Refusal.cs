@@ -147,4 +147,19 @@ public enum Refusal : byte
 
     /// <summary>The stream stores no offset under this name.</summary>
     NoSuchOffset,
+
+    /// <summary>The queue has no message with this handle.</summary>
+    NoSuchMessage,
+
+    /// <summary>A client holds the message.</summary>
+    MessageHeld,
+
+    /// <summary>Only a parked message can be redriven.</summary>
+    NotParked,
+
+    /// <summary>The target of a move does not exist, is exclusive, is a stream, or would let the message expire at once.</summary>
+    InvalidTarget,
+
+    /// <summary>The queue that would get a moved or redriven message is full.</summary>
+    TargetFull,
 }

@@ -42,7 +42,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
         else
         {
             state.Queues.Reindex(queue);
-            if (queue.Messages.Ready + queue.Messages.Isolated > 0)
+            if (queue.Messages.Ready + queue.Messages.Isolated > 0 && !queue.IsPaused)
             {
                 scope.Results.AddReady(queue.Id);
             }

@@ -54,25 +54,39 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     public bool TrySendBack(Queue queue, ulong position, in Message message)
     {
         Death death = queue.Messages.OriginOf(position, message)!.Deaths[0];
-        _targets.Clear();
         if (state.Queues.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost)) is not { } source)
         {
             return false;
         }
 
-        _targets.Add(source);
-        bool cameByName = death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys;
-        Origin? origin = cameByName ? null : Origin.Of(death.Exchange, death.RoutingKey, death.HadMoreKeys);
-        DeadLetterOutcome outcome = !Space.HasSpaceFor(source, message) ? DeadLetterOutcome.Refused
-            : OutcomeOf(space.CheckMove(_targets, message, origin));
+        DeadLetterOutcome outcome = OutcomeOf(CopyTo(source, queue, position, message));
         scope.Results.DeadLetters.Add(outcome);
-        if (outcome != DeadLetterOutcome.Sent)
+        return outcome == DeadLetterOutcome.Sent;
+    }
+
+    /// <summary>
+    /// Adds a message to the end of a queue, with the route that it had before its latest death. The caller must then remove the
+    /// original. After a refusal, nothing has changed.
+    /// </summary>
+    public RequestResult CopyTo(Queue target, Queue queue, ulong position, in Message message)
+    {
+        Origin? origin = queue.Messages.OriginOf(position, message);
+        if (origin is { Deaths: [var death, ..] })
         {
-            return false;
+            bool cameByName = death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys;
+            origin = cameByName ? null : Origin.Of(death.Exchange, death.RoutingKey, death.HadMoreKeys);
         }
 
-        arrivals.Add(source, message.Renewed(state.NowMs, hasOrigin: !cameByName), origin, GroupOf(queue, position));
-        return true;
+        _targets.Clear();
+        _targets.Add(target);
+        RequestResult result = Space.HasSpaceFor(target, message) ? space.CheckMove(_targets, message, origin)
+            : new RequestResult { Refusal = Refusal.TargetFull };
+        if (result.Refusal == Refusal.None)
+        {
+            arrivals.Add(target, message.Renewed(state.NowMs, hasOrigin: origin is not null), origin, GroupOf(queue, position));
+        }
+
+        return result;
     }
 
     private static ulong? GroupOf(Queue queue, ulong position) => queue.Messages.Groups?.Find(position)?.Group;

@@ -5,7 +5,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Executes <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>, for a bounded number of messages per request.
+/// Executes <see cref="PurgeQueue"/> and <see cref="RedriveQueue"/>, for a bounded number of messages per request,
+/// and <see cref="ChangeMessage"/>, which does the same for one message.
 /// </summary>
 internal sealed class Purging(
     EngineState state, RequestScope scope, MessageMoves moves, DeadLetters deadLetters, QueueChanges queues)
@@ -28,9 +29,52 @@ internal sealed class Purging(
     public RequestResult Execute(in RedriveQueue redrive)
     {
         Treatment treatment = redrive.ToSource ? Treatment.SendBack : Treatment.Redrive;
-        return queues.Check(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
-            : state.Queues.Find(redrive.Queue)!.IsStream ? new RequestResult { Refusal = Refusal.IsStream }
+        return queues.CheckNoStream(redrive.Queue, redrive.Session) is { Refusal: not Refusal.None } refused ? refused
             : Treat(redrive.Queue, redrive.QueueId, redrive.Below, redrive.From, treatment);
+    }
+
+    public RequestResult Execute(in ChangeMessage change)
+    {
+        if (queues.CheckNoStream(change.Queue) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue queue = state.Queues.Find(change.Queue)!;
+        RequestResult result =
+            !queue.Messages.TryGet(change.Handle.Position, out StoredMessage stored) || queue.Id != change.Handle.QueueId
+                ? new() { Refusal = Refusal.NoSuchMessage }
+            : stored.State == MessageState.Held ? new() { Refusal = Refusal.MessageHeld }
+            : change.Action == MessageAction.Move ? Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost))
+            : change.Action == MessageAction.Redrive && stored.Holder != Holder.Parked ? new() { Refusal = Refusal.NotParked }
+            : TryTreat(queue, stored, change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge) ? default
+            : new() { Refusal = Refusal.TargetFull };
+        if (result.Refusal != Refusal.None)
+        {
+            return result;
+        }
+
+        scope.Change(queue);
+        return new RequestResult { Purged = new(queue.Id, 1) };
+    }
+
+    private RequestResult Move(Queue queue, in StoredMessage stored, QueueName targetName)
+    {
+        if (queues.CheckNoStream(targetName).Refusal != Refusal.None || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidTarget };
+        }
+
+        RequestResult result = deadLetters.CopyTo(state.Queues.Find(targetName)!, queue, stored.Position, stored.Message);
+        if (result.Refusal == Refusal.None)
+        {
+            // Look the message up again: a copy that joins its group in the same queue may have unblocked it.
+            queue.Messages.TryGet(stored.Position, out StoredMessage original);
+            moves.Detach(queue, original);
+            moves.Remove(queue, stored.Position, stored.Message, queue.Counters with { Moved = queue.Counters.Moved + 1 });
+        }
+
+        return result;
     }
 
     private RequestResult Treat(QueueName name, uint id, ulong below, ulong from, Treatment treatment)

@@ -53,6 +53,24 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             : Refusal.None,
     };
 
+    public RequestResult Execute(in PauseQueue pause)
+    {
+        if (CheckNoStream(pause.Queue) is { Refusal: not Refusal.None } refused)
+        {
+            return refused;
+        }
+
+        Queue queue = state.Queues.Find(pause.Queue)!;
+        queue.IsPaused = pause.IsPaused;
+        scope.Change(queue);
+        return new RequestResult { Declared = new(queue.Id, false) };
+    }
+
+    /// <summary>Refuses a queue that does not exist, is exclusive to another session, or is a stream.</summary>
+    public RequestResult CheckNoStream(QueueName name, uint session = 0) =>
+        Check(name, session) is { Refusal: not Refusal.None } refused ? refused
+            : new RequestResult { Refusal = state.Queues.Find(name)!.IsStream ? Refusal.IsStream : Refusal.None };
+
     public RequestResult Execute(in ChangeQueue change)
     {
         if (Check(change.Queue, change.Session) is { Refusal: not Refusal.None } refused)

@@ -60,7 +60,7 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
         long until = receive.LeaseMs > 0 ? state.NowMs + receive.LeaseMs
             : receive.RemoveAtDeadline ? state.NowMs + state.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         Message.Flag flags = receive.RemoveAtDeadline ? Message.Flag.RemoveAtDeadline : Message.Flag.None;
-        int work = state.Limits.WorkPerRequest + receive.MaxMessages;
+        int work = queue.IsPaused ? 0 : state.Limits.WorkPerRequest + receive.MaxMessages;
         for (; work > 0 && queue.Messages.TryGetFirstOf(Holder.Isolated, 0, out StoredMessage suspect); work--)
         {
             if (moves.TryDeliver(queue, suspect, holder, consumer, until, flags | Message.Flag.Alone))

@@ -25,6 +25,8 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public bool HadConsumer { get; private init; }
 
+    public bool IsPaused { get; private init; }
+
     /// <summary>Whether the queue was deleted and still waits for cleanup; see <see cref="QueueTable.Remains"/>.</summary>
     public bool IsDeleted { get; private init; }
 
@@ -47,6 +49,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         DeadLettersDueMs = queue.DeadLettersDueMs,
         PriorityTurn = queue.PriorityTurn,
         HadConsumer = queue.HadConsumer,
+        IsPaused = queue.IsPaused,
         IsDeleted = queue.IsDeleted,
         Policy = queue.IsDeleted ? default : queue.Policy?.Name ?? default,
         OperatorPolicy = queue.IsDeleted ? default : queue.OperatorPolicy?.Name ?? default,
@@ -68,6 +71,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         writer.Number(DeadLettersDueMs);
         writer.Byte(PriorityTurn);
         writer.Flag(HadConsumer);
+        writer.Flag(IsPaused);
         writer.Flag(IsDeleted);
         writer.Text(Policy);
         writer.Text(OperatorPolicy);
@@ -89,6 +93,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             DeadLettersDueMs = reader.Number(long.MaxValue),
             PriorityTurn = reader.Byte(),
             HadConsumer = reader.Flag(),
+            IsPaused = reader.Flag(),
             IsDeleted = reader.Flag(),
             Policy = reader.Text(),
             OperatorPolicy = reader.Text(),
@@ -113,6 +118,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             DeadLettersDueMs = DeadLettersDueMs,
             PriorityTurn = PriorityTurn,
             HadConsumer = HadConsumer,
+            IsPaused = IsPaused,
             IsDeleted = IsDeleted,
         };
         PolicyTable.Change(

@@ -82,6 +82,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>Whether a consumer has subscribed since the queue was created.</summary>
     public bool HadConsumer { get; set; }
 
+    /// <summary>Whether the queue delivers nothing, as if no consumer were free.</summary>
+    public bool IsPaused { get; set; }
+
     /// <summary>The cached last capture; null if the queue has changed since.</summary>
     public CapturedQueue? Captured { get; set; }
 
@@ -178,8 +181,10 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public bool IsHandingOver => Settings is { Type: QueueType.Quorum, SingleActiveConsumer: true } && Active is { Prefetch: 0 };
 
     /// <summary>Whether the queue would refuse another message of the mean size of the waiting messages.</summary>
-    public bool IsFull =>
-        Rejects && ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
+    public bool IsFull => Rejects && IsAtLimit;
+
+    /// <summary>Like <see cref="IsFull"/>, but also for a queue that would evict a message instead.</summary>
+    public bool IsAtLimit => ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
 
     /// <summary>
     /// Whether the queue has too many parked messages and must drop one. In classic and quorum queues, the length limits also
@@ -341,6 +346,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Deliveries = Deliveries,
         MemoryBytes = QueueTable.MemoryBytesOf(name, Declaration) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
         UsedAtMs = UsedAtMs,
+        IsAtLimit = IsAtLimit,
         HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 
@@ -350,6 +356,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Held = Messages.Held,
         Delayed = Messages.Delayed + Messages.DeadLetters + Messages.Retried,
         Isolated = Messages.Isolated,
+        IsPaused = IsPaused,
         Blocked = Messages.Blocked,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,

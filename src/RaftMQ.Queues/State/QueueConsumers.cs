@@ -77,6 +77,11 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     /// <param name="idle">Whether only a consumer that holds nothing qualifies.</param>
     public ulong Next(Queue queue, bool idle)
     {
+        if (queue.IsPaused)
+        {
+            return 0;
+        }
+
         if (!queue.Settings.SingleActiveConsumer)
         {
             return FirstOf(idle ? _idle : _free);

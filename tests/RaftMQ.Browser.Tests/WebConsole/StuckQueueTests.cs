@@ -75,6 +75,54 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task A_poison_message_is_found_saved_and_taken_out_of_a_paused_queue()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/poisoned");
+        await cluster.SendAsync("PUT /v1/queues/quarantine");
+        string poison = new string(' ', 20_000) + "poison";
+        await cluster.PublishAsync("poisoned", poison, "good");
+        await cluster.SettleNextAsync("poisoned", "reject");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/poisoned?state=parked");
+        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+
+        await tab.ActAsync("Pause deliveries", "Paused");
+        await tab.ActAsync($"Redrive {message}", "ready again");
+        await tab.Button("Ready 2").ClickAsync();
+        await tab.Field("Text or header=value").FillAsync("poison");
+        await tab.Button("Search").ClickAsync();
+        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("Searched the first 2 messages");
+        await Expect(tab.Page.Locator(".message")).ToHaveCountAsync(1);
+        await tab.ShouldLookRightAsync("paused");
+        IDownload file = await tab.Page.RunAndWaitForDownloadAsync(() => tab.ActAsync($"Download {message}", "Downloaded"));
+        await tab.ActAsync($"Move {message}", "Moved", ("To the queue", "quarantine"));
+        await tab.ActAsync("Resume deliveries", "Resumed");
+        await tab.GoAsync("queues/quarantine");
+        await tab.ActAsync($"Delete {message}", "Deleted");
+
+        (await File.ReadAllTextAsync(await file.PathAsync(), Token)).ShouldBe(poison);
+        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("No message is ready");
+        (await cluster.NumberAsync("/v1/queues/poisoned", "ready")).ShouldBe(1);
+    }
+
+    [BrowserFact]
+    public async Task A_user_without_the_permission_and_a_held_message_get_a_clear_refusal()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues/orders?state=held");
+        await tab.LogInAsync("shop");
+        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("warehouse at");
+        await Expect(tab.Link("Open the connection")).ToHaveCountAsync(0);
+        await tab.ActAsync("Pause deliveries", "no configure permission");
+        await tab.Button("Cancel").ClickAsync();
+        await tab.ActAsync($"Move {message}", "no write permission", ("To the queue", "mails"));
+        await tab.Button("Cancel").ClickAsync();
+        await tab.ActAsync($"Delete {message}", "A consumer holds the message");
+    }
+
+    [BrowserFact]
     public async Task The_charts_begin_before_the_page_was_opened()
     {
         ConsoleCluster cluster = await shared.GetAsync();

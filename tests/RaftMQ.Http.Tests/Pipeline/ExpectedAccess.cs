@@ -122,6 +122,8 @@ internal static class ExpectedAccess
             PUT /topic | {"topic": "new"}
             PUT /v1/queues/{queue}
             PATCH /v1/queues/{queue} | {"maxMessages": 5}
+            POST /v1/queues/{queue}/pause
+            POST /v1/queues/{queue}/resume
             DELETE /v1/queues/{queue}
             PUT /v1/exchanges/{exchange} | {"type": "direct"}
             DELETE /v1/exchanges/{exchange}
@@ -147,10 +149,14 @@ internal static class ExpectedAccess
             POST /v1/queues/{queue}/settle | {"outcome": "accept", "receipts": ["{receipt}"]}
             POST /v1/queues/{queue}/purge
             POST /v1/queues/{queue}/redrive
+            GET /v1/queues/{queue}/messages/{handle}
+            DELETE /v1/queues/{queue}/messages/{handle}
+            POST /v1/queues/{queue}/messages/{handle}/redrive
             POST /api/queues/{vhost}/{queue}/get | {"count": 1}
             DELETE /api/queues/{vhost}/{queue}/contents
             """),
         ($"all {Admins}", """
+            POST /v1/queues/{queue}/messages/{handle}/move | {"queue": "jobs"}
             POST /v1/exchanges/{exchange}/bindings | {"queue": "jobs", "routingKey": "new"}
             DELETE /v1/bindings/{binding}
             POST /api/bindings/{vhost}/e/{source}/{kind}/{target} | {"routing_key": "new"}

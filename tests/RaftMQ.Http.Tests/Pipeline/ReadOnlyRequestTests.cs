@@ -26,6 +26,7 @@ public sealed class ReadOnlyRequestTests
 
         Reply reply = await service.Get(
             path.Replace("{queue}/offsets", "events/offsets", StringComparison.Ordinal)
+                .Replace("{handle}", "1.0.1", StringComparison.Ordinal)
                 .Replace("{reader}", "audit", StringComparison.Ordinal)
                 .Replace("{queue}", "jobs", StringComparison.Ordinal)
                 .Replace("{exchange}", "news", StringComparison.Ordinal)

@@ -39,6 +39,7 @@ public sealed partial class RoutePermissionTests
         ["kind"] = "q",
         ["key"] = "k",
         ["policy"] = "short",
+        ["handle"] = "1.0.1",
         ["reader"] = "audit",
         ["binding"] = "1",
         ["user"] = "somebody",
@@ -118,7 +119,9 @@ public sealed partial class RoutePermissionTests
         await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
         await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
         await http.Put("/api/operator-policies/%2F/short", """{"pattern": "^short", "definition": {"max-length": 5}}""");
-        await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}]}""");
+        await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}, {"body": "3"}]}""");
+        string parked = $"{(await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0].GetProperty("receipt")}";
+        await http.Post("/v1/queues/jobs/settle", $$"""{"outcome": "reject", "receipts": ["{{parked}}"]}""");
         _values["receipt"] = (await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0]
             .GetProperty("receipt").GetString()!;
         await node.AddUserAsync("monitor", "monitor");

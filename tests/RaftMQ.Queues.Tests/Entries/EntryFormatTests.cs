@@ -45,6 +45,8 @@ public sealed class EntryFormatTests
         new DeleteQueue(Name, 10) { IfEmpty = true },
         new PurgeQueue(Name, 11) { QueueId = 12, Below = 13 },
         new RedriveQueue(Name, 14) { QueueId = 15, Below = 16 },
+        new ChangeMessage(Name, new MessageHandle(21, ulong.MaxValue), MessageAction.Move, Utf8Text.Of("other")),
+        new PauseQueue(Name, IsPaused: true),
         new ChangeLimits(LimitChanges.To(new EngineLimits { MaxQueues = 17, MaxBytes = 18 })),
         new ChangeVirtualHostLimits(19, ResourceLimits.None.With(Resource.Queues, 0).With(Resource.Connections, null)),
         new DeleteVirtualHost(Utf8Text.Of("shop")) { IfEmpty = true },

@@ -135,7 +135,7 @@ internal sealed class Comparison
     private void CheckReadyQueues()
     {
         uint[] before = _ready;
-        _ready = [.. Model.Queues
+        _ready = [.. Model.Queues.Where(queue => !queue.IsPaused)
             .Where(queue => queue.HeldBy(0).Any() || queue.HeldBy(Holder.Isolated).Any()).Select(queue => queue.Id)];
         SameItems(
             "queues with messages to receive that are not reported", _ready.Except(before).Except(_results.ReadyQueues), []);
@@ -258,6 +258,7 @@ internal sealed class Comparison
             Held = queue.Messages.Count(message => !Holder.IsQueue(message.Holder)),
             Delayed = queue.Messages.Count(message => message.Holder is Holder.Delayed or Holder.DeadLetter or Holder.Retried),
             Isolated = queue.HeldBy(Holder.Isolated).Count(),
+            IsPaused = queue.IsPaused,
             Blocked = queue.HeldBy(Holder.Blocked).Count(),
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),

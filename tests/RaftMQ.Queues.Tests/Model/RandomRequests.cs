@@ -124,6 +124,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
                 Below = (ulong)random.Next(10),
                 IncludesParked = random.OneIn(2),
             },
+            41 => NextIntervention(queue),
             < 44 => NextRedrive(queue, session),
             44 or 45 => new ChangeQueue(queue, topology.NextChanges(oneIn: 2), session),
             46 when random.OneIn(2) => new DeleteQueue(queue, session)
@@ -242,6 +243,21 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     {
         SkipsDeletedQueues = random.OneIn(2),
     };
+
+    /// <summary>Most pauses end soon, so that the other rules are still reached.</summary>
+    private IOperation NextIntervention(QueueName queue)
+    {
+        ModelQueue? found = model.Find(queue);
+        if (random.OneIn(found?.IsPaused == true ? 2 : 10))
+        {
+            return new PauseQueue(queue, found?.IsPaused != true);
+        }
+
+        ulong position = found?.Messages.Count > 0 ? random.Pick(found.Messages).Position : 0;
+        QueueName target = found is null ? queue : random.Pick(model.Queues).Name;
+        var handle = new MessageHandle(random.OneIn(10) ? 1 : found?.Id ?? 0, position);
+        return new ChangeMessage(queue, handle, (MessageAction)random.Next(3), new Utf8Text(target.Utf8));
+    }
 
     /// <summary>Parked messages return to their places, or dead letters to the queues they came from.</summary>
     private RedriveQueue NextRedrive(QueueName queue, uint session)

@@ -62,6 +62,7 @@ internal sealed class Reached
         "uses an alternate exchange", "deletes an exchange with its last binding",
         "Settle activates", "AdvanceTime activates", "PurgeQueue activates", "Receive activates", "evicts a blocked message",
         "RedriveQueue joins a free group", "Publish appends to a stream", "Settle appends to a stream",
+        "ChangeMessage does Delete", "ChangeMessage does Redrive", "ChangeMessage does Move", "ChangeMessage activates",
         "alone", "redelivered", "to a receive", "to a consumer", "several pages", "skipped", "returned to a full queue",
     ];
 

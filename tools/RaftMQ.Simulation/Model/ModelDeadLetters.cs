@@ -81,8 +81,6 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         queue.Depart(message);
         Death death = message.Origin!.Deaths[0];
         ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
-        ModelOrigin? origin = death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys ? null
-            : new ModelOrigin(death.Exchange, death.RoutingKey) { HasMoreKeys = death.HadMoreKeys };
         DeadLetterOutcome outcome = source is null ? default : engine.NextDeadLetter();
         if (source is null || !source.HasSpaceFor(message) || SharedObstacle(queue, 1, outcome) is not null)
         {
@@ -90,10 +88,20 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         }
 
         queue.Park(message);
-        source.Add(CopyOf(message, copies: 1) with { Origin = origin });
+        Move(queue, message, source);
+        return true;
+    }
+
+    /// <summary>Moves a message to the end of a queue, with the route that it had before its latest death.</summary>
+    public void Move(ModelQueue queue, ModelMessage message, ModelQueue target)
+    {
+        ModelOrigin? origin = message.Origin?.Deaths is not [var death, ..] ? message.Origin
+            : death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys ? null
+            : new ModelOrigin(death.Exchange, death.RoutingKey) { HasMoreKeys = death.HadMoreKeys };
+        target.Add(CopyOf(message, copies: 1) with { Origin = origin });
+        queue.Depart(message);
         RemoveMoved(queue, message);
         queue.LeaveGroup(message);
-        return true;
     }
 
     private long NextSecondMs => ((engine.NowMs / 1_000) + 1) * 1_000;

@@ -148,6 +148,8 @@ internal sealed class ModelEngine
         ChangeQueue change => QueueChanges.Do(change),
         DeleteQueue delete => QueueChanges.Do(delete),
         StoreOffset store => QueueChanges.Do(store),
+        PauseQueue pause => QueueChanges.Do(pause),
+        ChangeMessage change => QueueChanges.Do(change),
         PurgeQueue purge => QueueChanges.Do(purge),
         RedriveQueue redrive => QueueChanges.Do(redrive),
         CreateVirtualHost create => Exchanges.Do(create),

@@ -102,6 +102,6 @@ internal sealed partial class ModelQueue
         .OrderByDescending(consumer => consumer.Priority).ThenBy(consumer => consumer.Turn)
         .FirstOrDefault();
 
-    private bool IsFree(ModelConsumer consumer) => HasSpace(consumer) && (!Settings.SingleActiveConsumer
+    private bool IsFree(ModelConsumer consumer) => !IsPaused && HasSpace(consumer) && (!Settings.SingleActiveConsumer
         || (consumer == _singleActive && !Consumers.Any(other => other.IsActive && other != consumer && HeldBy(other.Id).Any())));
 }

@@ -245,6 +245,12 @@ internal sealed partial class ModelQueue
                 _ => Holder.IsQueue(message.Holder),
             }),
             below);
+        Purge(treated);
+        return (treated.Length, isMoreLeft);
+    }
+
+    public void Purge(ModelMessage[] treated)
+    {
         _newDepartures = 0;
         foreach (ModelMessage message in treated)
         {
@@ -253,7 +259,6 @@ internal sealed partial class ModelQueue
         }
 
         Counters = Counters with { Purged = Counters.Purged + treated.Length };
-        return (treated.Length, isMoreLeft);
     }
 
     /// <summary>
@@ -268,25 +273,24 @@ internal sealed partial class ModelQueue
             .. HeldBy(Holder.Parked).Where(each => each.Position >= from && Position.SequenceOf(each.Position) < below),
         ];
         int max = engine.Limits.MaxMessagesPerPurge;
-        int count = 0;
-        foreach (ModelMessage message in parked.Take(max))
+        return (parked.Take(max).Count(TryRedrive), parked.Length > max ? parked[max].Position : 0);
+    }
+
+    public bool TryRedrive(ModelMessage message)
+    {
+        if (!Rejects && !HasSpaceFor(message))
         {
-            if (!Rejects && !HasSpaceFor(message))
-            {
-                continue;
-            }
-
-            if (IsExpired(message))
-            {
-                (message.PublishedMs, message.ExpiresMs) = (engine.NowMs, 0);
-            }
-
-            message.Failures = 0;
-            Join(message);
-            count++;
+            return false;
         }
 
-        return (count, parked.Length > max ? parked[max].Position : 0);
+        if (IsExpired(message))
+        {
+            (message.PublishedMs, message.ExpiresMs) = (engine.NowMs, 0);
+        }
+
+        message.Failures = 0;
+        Join(message);
+        return true;
     }
 
     /// <summary>

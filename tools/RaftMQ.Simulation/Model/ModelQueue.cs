@@ -13,6 +13,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public uint Id { get; } = id;
 
+    public bool IsPaused { get; set; }
+
     public QueueName Name { get; } = declaration.Queue;
 
     public ulong Owner { get; } = owner;
@@ -221,7 +223,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         long untilMs = receive.LeaseMs > 0 ? engine.NowMs + receive.LeaseMs
             : receive.RemoveAtDeadline ? engine.NowMs + engine.Limits.IdempotencyKeyWindowMs : long.MaxValue;
         var received = new List<ModelMessage>();
-        int work = engine.Limits.WorkPerRequest + receive.MaxMessages;
+        int work = IsPaused ? 0 : engine.Limits.WorkPerRequest + receive.MaxMessages;
         for (bool isAlone = true; work > 0 && received.Count < receive.MaxMessages; work--)
         {
             isAlone &= Isolated.Any();

@@ -142,6 +142,57 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         return new RequestResult { Purged = new(queue.Id, count, next == 0 ? 0 : below, next) };
     }
 
+    public RequestResult Do(PauseQueue pause)
+    {
+        (ModelQueue? queue, Refusal refusal) = engine.Find(pause.Queue, 0);
+        if (refusal != Refusal.None || queue!.Settings.IsStream)
+        {
+            return new RequestResult { Refusal = refusal == Refusal.None ? Refusal.IsStream : refusal };
+        }
+
+        queue.IsPaused = pause.IsPaused;
+        engine.MarkChanged(queue);
+        return new RequestResult { Declared = new(queue.Id, false) };
+    }
+
+    public RequestResult Do(ChangeMessage change)
+    {
+        (ModelQueue? queue, Refusal refusal) = engine.Find(change.Queue, 0);
+        (ModelQueue? target, Refusal ofTarget) = engine.Find(new QueueName(change.Target.Bytes, change.Queue.VirtualHost), 0);
+        ModelMessage? message = queue?.Id == change.Handle.QueueId ? queue.Find(change.Handle.Position) : null;
+        refusal = change.Action switch
+        {
+            _ when refusal != Refusal.None => refusal,
+            _ when queue!.Settings.IsStream => Refusal.IsStream,
+            _ when message is null => Refusal.NoSuchMessage,
+            _ when !Holder.IsQueue(message.Holder) => Refusal.MessageHeld,
+            MessageAction.Redrive when message.Holder != Holder.Parked => Refusal.NotParked,
+            MessageAction.Redrive when !queue.TryRedrive(message) => Refusal.TargetFull,
+            MessageAction.Move when ofTarget != Refusal.None || target!.Settings.IsStream => Refusal.InvalidTarget,
+            MessageAction.Move when target.Settings.TimeToLiveMs == 0 => Refusal.InvalidTarget,
+            MessageAction.Move when !target.HasSpaceFor(message) => Refusal.TargetFull,
+            MessageAction.Move when !engine.Exchanges.HasVirtualHost(change.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
+            _ => Refusal.None,
+        };
+        if (refusal != Refusal.None)
+        {
+            return new RequestResult { Refusal = refusal };
+        }
+
+        if (change.Action == MessageAction.Move)
+        {
+            engine.DeadLetters.Move(queue!, message!, target!);
+        }
+        else if (change.Action == MessageAction.Delete)
+        {
+            queue!.Purge([message!]);
+        }
+
+        engine.Record($"does {change.Action}");
+        engine.MarkChanged(queue!);
+        return new RequestResult { Purged = new(queue!.Id, 1) };
+    }
+
     public RequestResult Do(StoreOffset store)
     {
         ModelQueue? queue = engine.Find(store.Queue);

@@ -1,5 +1,6 @@
 // A policy of /v1 has a pattern with wildcards, and settings. A policy of the management API has a
 // regular expression, and RabbitMQ's keys. Each is changed where it was made, so nothing is converted.
+import { valuesIn } from '../components/fields.js';
 import { inHost, open, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { route } from '../lib/route.js';
@@ -63,7 +64,7 @@ export const setRabbitPolicy = (kind, current = { definition: {}, 'apply-to': 'q
     request: ({ name = current.name ?? 'NAME', pattern = '', lines = '', ...others }) => ({
         method: 'PUT',
         path: path`/api/${kind}/${route.value.vhost}/${name}`,
-        body: { pattern, ...others, definition: Object.fromEntries(lines.split('\n').filter(line => line.trim()).map(pairOf)) },
+        body: { pattern, ...others, definition: valuesIn(lines) },
     }),
     send: async request => (await open(request)).headers.get('RaftMQ-Warning'),
     done: (warning, { name = current.name }) =>
@@ -81,13 +82,3 @@ export const deletePolicy = (kind, name) => ({
 });
 
 export const linesOf = values => Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
-
-/** A value that is not JSON is a text. */
-function pairOf(line) {
-    const [key, value] = /^([^=]*)=?(.*)$/s.exec(line).slice(1).map(part => part.trim());
-    try {
-        return [key, JSON.parse(value)];
-    } catch {
-        return [key, value];
-    }
-}

@@ -73,6 +73,11 @@ export function changedSettings(values, current) {
         .map(({ id, usual }) => [id, values[id] ?? usual, id in current ? current[id] : usual])
         .filter(([, wanted, old]) => wanted !== old));
 
+    // Without this, a new limit would make a queue of AMQP refuse messages, although the dialog shows that it drops them.
+    if (('maxMessages' in changed || 'maxBytes' in changed) && values.overflow && values.overflow !== 'reject') {
+        changed.overflow = values.overflow;
+    }
+
     // These are one setting: the node clears those that a request omits.
     if (DEAD_LETTERS.some(id => id in changed)) {
         const named = DEAD_LETTERS.filter(id => values[id] != null).map(id => [id, values[id]]);

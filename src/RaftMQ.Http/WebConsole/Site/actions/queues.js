@@ -28,6 +28,7 @@ export const createQueue = () => ({
 export const changeQueue = ({ queue, settings }) => ({
     title: `Change ${queue}`,
     verb: 'Save',
+    text: 'An application that declares the queue must then declare the new values. A policy avoids that.',
     reads: inHost(path`/v1/queues/${queue}`),
     loss: (values, now) => lossOfChange(now?.settings ?? settings, changedSettings(values, settings)),
     name: queue,
@@ -80,3 +81,17 @@ export const redrive = ({ queue, parked }, toSource) => ({
     command: () => queueCommand('redrive', queue, { toSource }),
     done: ({ messages }) => `${count(messages, 'message')} ${toSource ? 'sent back' : 'ready again'}.`,
 });
+
+const changeDeliveries = (verb, text) => queue => ({
+    title: `${verb} the deliveries of ${queue}`,
+    verb,
+    text,
+    takesKey: true,
+    request: () => ({ method: 'POST', path: inHost(path`/v1/queues/${queue}/${verb.toLowerCase()}`) }),
+    command: () => queueCommand(verb.toLowerCase(), queue),
+    done: () => `${verb}d ${queue}.`,
+});
+
+export const pauseQueue = changeDeliveries('Pause', 'Consumers stay connected, and get no more messages. A message that they '
+    + 'return can then be moved or deleted. Publishes go on, and a limit or a time to live can still remove messages.');
+export const resumeQueue = changeDeliveries('Resume', 'Consumers get messages again.');

@@ -1,7 +1,7 @@
-// What the node says about one queue, and the button that helps (docs/reference/queues.md, "Diagnosis").
+// What the node says about one queue, and the button that helps (docs/guides/stuck-queues.md).
 import { bind } from '../actions/exchanges.js';
 import { receiveOne } from '../actions/messages.js';
-import { changeQueue, redrive } from '../actions/queues.js';
+import { changeQueue, pauseQueue, redrive, resumeQueue } from '../actions/queues.js';
 import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
@@ -18,11 +18,13 @@ const openConnection = ({ diagnosis: { session } }) =>
     session && hasRole('monitor') && html`<a href=${link('connections', session)}>Open the connection</a>`;
 
 const STATES = {
+    paused: { tone: 'warning', remedy: ({ queue }) => button('Resume deliveries', () => resumeQueue(queue)) },
     full: { tone: 'critical', remedy: change('Raise the limit', 'maxMessages', 'maxBytes') },
-    failing: { tone: 'warning', remedy: change('Limit the failures', 'maxFailures') },
+    failing: { tone: 'warning', remedy: ({ queue }) => button('Pause to catch it', () => pauseQueue(queue)) },
     'at-prefetch': { tone: 'warning', remedy: openConnection },
     'no-consumer': { tone: 'warning', remedy: ({ queue }) => button('Try to receive', () => receiveOne(queue)) },
     'blocked-group': { tone: 'warning', remedy: openConnection },
+    holding: { tone: 'warning', remedy: openConnection },
     growing: { tone: 'warning', remedy: change('Change the limit', 'maxMessages', 'maxBytes') },
     parked: { tone: 'warning', remedy: queue => button('Redrive them', () => redrive(queue)) },
     unused: { remedy: ({ queue }) => button('Bind to an exchange', () => bind({ queue })) },

@@ -10,6 +10,19 @@ export const initialInputs = fields => Object.fromEntries(fields.map(({ id, kind
 export const valuesOf = (fields, inputs) => Object.fromEntries(fields.map(({ id, kind }) =>
     [id, inputs[id] === '' ? undefined : kind === 'number' ? Number(inputs[id]) : inputs[id]]));
 
+/** Lines of `name=value` as an object. */
+export const valuesIn = lines => Object.fromEntries(lines.split('\n').filter(line => line.trim()).map(pairOf));
+
+/** A value that is not JSON is a text. */
+function pairOf(line) {
+    const [key, value] = /^([^=]*)=?(.*)$/s.exec(line).slice(1).map(part => part.trim());
+    try {
+        return [key, JSON.parse(value)];
+    } catch {
+        return [key, value];
+    }
+}
+
 export function Fields({ fields, inputs, onChange }) {
     const show = some => html`
         <div class="fields">

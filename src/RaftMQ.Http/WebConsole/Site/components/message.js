@@ -11,12 +11,14 @@ const REASONS = {
 
 const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
-/** A message as the API sends it. `maxFailures` is the setting of its queue. */
-export function Message({ message, maxFailures }) {
+/** A message as the API sends it. `maxFailures` is the setting of its queue. Its children are buttons. */
+export function Message({ message, maxFailures, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
     const lists = Object.entries({
-        Properties: PROPERTIES.map(name => [name, message[name]]).filter(([, value]) => value != null),
-        Headers: Object.entries(headers).map(([name, value]) => [name, JSON.stringify(value)]),
+        Properties: [...PROPERTIES.map(name => [name, message[name]]), ...Object.entries(message.properties ?? {})]
+            .filter(([, value]) => value != null),
+        Headers: Object.entries(headers)
+            .map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]),
     });
     return html`
         <div class="message">
@@ -27,6 +29,7 @@ export function Message({ message, maxFailures }) {
                 ${redelivered && html`<${Badge}>redelivered<//>`}
                 ${bodyBase64 != null && html`<${Badge}>Base64<//>`}
                 ${message.bodyBytes != null && html`<${Badge}>start of ${bytes(message.bodyBytes)}<//>`}
+                ${children && html`<span class="message-buttons">${children}</span>`}
             </p>
             ${state === 'parked' && html`<p class="reason">Parked: ${whyParked(failures, maxFailures)}.</p>`}
             ${message.why && html`
@@ -36,7 +39,7 @@ export function Message({ message, maxFailures }) {
                     Dead letter: it ${REASONS[death.reason] ?? death.reason} in <${QueueLink} name=${death.queue} />
                     ${death.count > 1 ? `, ${death.count} times since` : ' at'} ${time(death.firstMs)}.
                 </p>`)}
-            <pre>${(bodyBase64 ?? indentJson(body)) || html`<span class="faint">(empty)</span>`}</pre>
+            <pre tabindex="0">${(bodyBase64 ?? indentJson(body)) || html`<span class="faint">(empty)</span>`}</pre>
             ${lists.map(([title, facts]) => facts.length > 0 && html`
                 <div class="list" role="group" aria-label=${title}><strong>${title}</strong><${Facts} facts=${facts} /></div>`)}
         </div>`;

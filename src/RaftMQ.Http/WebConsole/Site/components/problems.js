@@ -5,11 +5,16 @@ import { Badge } from './parts.js';
 /** What is wrong and what to do, in the words of the node. */
 export const Problems = ({ problems, hasLinks }) => html`
     <ul class="problems">
-        ${problems.map(({ severity, text, advice, vhost, queue, node }) => html`
+        ${problems.map(({ severity, code, text, advice, vhost, queue, node }) => html`
             <li class=${severity}>
                 <${Badge} tone=${severity}>${severity}<//>
-                <div><strong>${text}</strong>${advice && html`<p>${withCommands(advice)}</p>`}</div>
-                ${hasLinks && queue != null && html`<a href=${link('queues', queue, { vhost })}>Open the queue</a>`}
+                <div>
+                    <strong>${text}</strong>
+                    ${advice && (queue == null ? html`<p>${withCommands(advice)}</p>`
+                        : html`<details><summary>In a terminal</summary><p>${withCommands(advice)}</p></details>`)}
+                </div>
+                ${hasLinks && queue != null && html`
+                    <a href=${link('queues', queue, { vhost, state: code === 'parked' && code })}>Open the queue</a>`}
                 ${hasLinks && queue == null && node != null && html`<a href=${link('cluster')}>Open the cluster</a>`}
             </li>`)}
     </ul>`;

@@ -57,7 +57,7 @@ function finish(action, result) {
     const isOpen = current.value.action === action;
     if (typeof result === 'string') {
         current.update({ notice: result, ...(isOpen && { action: null }) });
-    } else if (isOpen) {
+    } else if (isOpen || (!result.request && !current.value.action)) {
         current.update({ action: result });
     } else {
         result.cancel?.();

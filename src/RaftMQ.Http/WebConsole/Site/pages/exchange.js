@@ -1,8 +1,8 @@
 import { bind, deleteExchange } from '../actions/exchanges.js';
-import { headersField, publishToExchange, readHeaders } from '../actions/messages.js';
+import { headersField, publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
-import { Fields, initialInputs } from '../components/fields.js';
+import { Fields, initialInputs, valuesIn } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
 import { inHost, path, send } from '../lib/api.js';
@@ -11,7 +11,10 @@ import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
 
-const ROUTE_FIELDS = [{ id: 'routingKey', label: 'Routing key', isWide: true }, headersField];
+const ROUTE_FIELDS = [
+    { id: 'routingKey', label: 'Routing key', isWide: true },
+    { ...headersField, hint: `${headersField.hint} 7 is a number, and "7" is a text.` },
+];
 
 export function ExchangePage() {
     const { name } = route.value;
@@ -61,7 +64,7 @@ function RouteTest({ name }) {
     const [result, setResult] = useState({});
     async function find(event) {
         event.preventDefault();
-        const body = { routingKey: inputs.routingKey, headers: readHeaders(inputs.headers).headers };
+        const body = { routingKey: inputs.routingKey, headers: valuesIn(inputs.headers) };
         const request = { method: 'POST', path: inHost(path`/v1/exchanges/${name}/route`), body };
         setResult({ ...await send(request).catch(failure => ({ error: failure })), inputs });
     }

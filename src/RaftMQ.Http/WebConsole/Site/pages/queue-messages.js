@@ -1,4 +1,5 @@
 import { redrive } from '../actions/queues.js';
+import { deleteMessage, downloadMessage, moveMessage, redriveMessage } from '../actions/single-message.js';
 import { ActionButton } from '../components/action.js';
 import { CommandLine } from '../components/command-line.js';
 import { Message } from '../components/message.js';
@@ -6,15 +7,53 @@ import { Card, Empty, Loaded } from '../components/parts.js';
 import { STATES } from '../components/traffic.js';
 import { inHost, path } from '../lib/api.js';
 import { curl, hostOption, raftmq } from '../lib/command.js';
-import { number } from '../lib/format.js';
-import { html } from '../lib/preact.js';
-import { useResource } from '../lib/resource.js';
+import { count, number } from '../lib/format.js';
+import { html, useState } from '../lib/preact.js';
+import { refresh, useResource } from '../lib/resource.js';
 import { route, setParameters } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 
 const FEW = 5;
 const MANY = 50;
+const MAX_BODY_BYTES = 16_384;
+
+// A search reads up to 32 MiB.
+const SEARCH_REFRESH_MS = 60_000;
+
 const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are read.' };
+
+function MessageList({ name, messages, settings = {} }) {
+    const button = (label, action, message, kind = '') => html`
+        <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
+    return html`
+        <ol class="messages">
+            ${messages.map(message => html`
+                <li key=${message.handle}>
+                    <${Message} message=${message} maxFailures=${settings.maxFailures}>
+                        ${button('Download', downloadMessage, message)}
+                        ${message.state === 'parked' && button('Redrive', redriveMessage, message)}
+                        ${!settings.stream && button('Move', moveMessage, message)}
+                        ${!settings.stream && button('Delete', deleteMessage, message, 'risky')}
+                    <//>
+                </li>`)}
+        </ol>`;
+}
+
+function MessageSearch({ search = '' }) {
+    const [text, setText] = useState(search);
+    function submit(event) {
+        event.preventDefault();
+        setParameters({ search: text });
+        refresh();
+    }
+
+    return html`
+        <form class="buttons" onSubmit=${submit}>
+            <input type="search" aria-label="Text or header=value" placeholder="Text or header=value" value=${text}
+                autocapitalize="off" spellcheck=${false} onInput=${event => setText(event.target.value)} />
+            <button>Search</button>
+        </form>`;
+}
 
 /** The messages that blocked messages wait for, and why they are still there. */
 export function BlockingMessages({ name }) {
@@ -22,8 +61,7 @@ export function BlockingMessages({ name }) {
     return html`
         <${Card} title="Blocking messages" hint="Blocked messages wait for them. At most ${FEW} groups are shown.">
             <${Loaded} resource=${resource}>
-                ${({ messages }) => html`
-                    <ol class="messages">${messages.map(message => html`<li><${Message} message=${message} /></li>`)}</ol>`}
+                ${({ messages }) => html`<${MessageList} name=${name} messages=${messages} />`}
             <//>
         <//>`;
 }
@@ -34,16 +72,21 @@ export function QueueMessages({ queue }) {
     const states = queue.settings.stream ? [STORED] : STATES;
     const state = states.find(({ id }) => id === parameters.state) ?? states[0];
     const limit = parameters.more ? MANY : FEW;
-    const request = { path: inHost(path`/v1/queues/${queue.queue}/messages`, { state: state.id, limit }) };
-    const resource = useResource(request.path);
+    const { search } = parameters;
+    const query = { state: state.id, limit, search, maxBodyBytes: MAX_BODY_BYTES };
+    const request = { path: inHost(path`/v1/queues/${queue.queue}/messages`, query) };
+    const resource = useResource(request.path, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const searched = resource.data?.searched;
+    const hint = searched == null ? 'Looking changes nothing.' : `Searched the first ${count(searched, 'message')}.`;
     const hasDeadLetters = state.id === 'ready' && !queue.settings.stream && !resource.isPrevious
         && resource.data?.messages.some(message => message.deaths);
     const buttons = html`
+        <${MessageSearch} search=${search} />
         ${queue.parked > 0 && html`<${ActionButton} action=${() => redrive(queue)}>Redrive parked<//>`}
         ${hasDeadLetters && html`<${ActionButton} action=${() => redrive(queue, true)}>Send dead letters back<//>`}`;
-    const command = raftmq('peek', [queue.queue], { state: state.id, ...hostOption() });
+    const command = raftmq('peek', [queue.queue], { state: state.id, search, ...hostOption() });
     return html`
-        <${Card} title="Oldest messages" hint="Looking changes nothing." buttons=${buttons}>
+        <${Card} title="Oldest messages" hint=${hint} buttons=${buttons}>
             <div class="tabs" role="group" aria-label="State of the messages">
                 ${states.map(({ id, title }) => html`
                     <button class="tab" aria-pressed=${id === state.id} onClick=${() => setParameters({ state: id })}>
@@ -53,11 +96,8 @@ export function QueueMessages({ queue }) {
             </div>
             <${Loaded} resource=${resource}>
                 ${({ messages }) => (messages.length === 0
-                    ? html`<${Empty}>No message is ${state.title.toLowerCase()}.<//>` : html`
-                    <ol class="messages">
-                        ${messages.map(message => html`
-                            <li><${Message} message=${message} maxFailures=${queue.settings.maxFailures} /></li>`)}
-                    </ol>`)}
+                    ? html`<${Empty}>No message ${search ? `has "${search}"` : `is ${state.title.toLowerCase()}`}.<//>`
+                    : html`<${MessageList} name=${queue.queue} messages=${messages} settings=${queue.settings} />`)}
             <//>
             <div class="card-end">
                 ${queue[state.id] > FEW && html`

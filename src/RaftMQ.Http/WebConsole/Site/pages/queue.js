@@ -1,7 +1,7 @@
 import { bind } from '../actions/exchanges.js';
 import { publishToQueue, receiveOne } from '../actions/messages.js';
 import { settingsOf } from '../actions/queue-settings.js';
-import { changeQueue, deleteQueue, purgeQueue } from '../actions/queues.js';
+import { changeQueue, deleteQueue, pauseQueue, purgeQueue } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { Diagnosis } from '../components/diagnosis.js';
@@ -34,6 +34,8 @@ export function QueuePage() {
             ${resource.data && html`
                 <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
                 ${!resource.data.settings.stream && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
+                ${!resource.data.settings.stream && !resource.data.paused && html`
+                    <${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`}
                 <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
                 <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
         <//>
@@ -130,7 +132,7 @@ const Totals = ({ queue }) => html`
             ['Accepted', number(queue.accepted)],
             ['Expired', number(queue.expired)],
             ['Dropped', number(queue.dropped)],
-            ['Dead-lettered or sent back', number(queue.moved)],
+            ['Dead-lettered or moved', number(queue.moved)],
             ['Size now', bytes(queue.bytes)],
         ]} />
     <//>`;

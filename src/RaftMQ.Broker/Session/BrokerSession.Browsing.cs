@@ -1,0 +1,128 @@
+using System.Globalization;
+using System.Text;
+using RaftMQ.Broker.Status;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Broker;
+
+// Looking at messages without receiving them, and changing single messages. Each method needs the read permission.
+public sealed partial class BrokerSession
+{
+    /// <summary>The most bytes of messages that one read loads. A single message may be larger.</summary>
+    public const int MaxPeekBytes = 1024 * 1024;
+
+    private const int MaxSearchedMessages = 5_000;
+    private const int MaxSearchedBytes = 32 * MaxPeekBytes;
+
+    /// <summary>Reads the first messages that are in a state.</summary>
+    public Task<PeekedMessage[]> PeekAsync(QueueName queue, MessageState state, int maxMessages) => LoadAsync(
+        queue, engine => UpTo(MaxPeekBytes, engine.Messages(queue, state).Take(maxMessages)), state == MessageState.Blocking);
+
+    /// <summary>Reads one message, in any state.</summary>
+    /// <exception cref="ProblemException">The queue does not have the message.</exception>
+    public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle) =>
+        await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is [var found] ? found
+            : throw Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue);
+
+    /// <summary>Finds a text in the first 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
+    /// <returns>The first matches, and the number of examined messages.</returns>
+    public async Task<(List<PeekedMessage> Found, int Searched)> SearchAsync(
+        QueueName queue, MessageState state, string text, int maxMessages)
+    {
+        // Choose the messages first, so that none is skipped when consumers take messages between two pages.
+        await Caller.RequireReadAsync(queue, Aborted);
+        (uint? id, StoredMessage[] all) = await ScanAsync(engine => (
+            engine.FindQueue(queue)?.Id, UpTo(MaxSearchedBytes, engine.Messages(queue, state).Take(MaxSearchedMessages))));
+        uint queueId = id ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+        (List<PeekedMessage> found, int searched, long bytes) = ([], 0, 0);
+        for (int next = 0; UpTo(MaxPeekBytes, all.Skip(next)) is [_, ..] page; next += page.Length)
+        {
+            foreach (PeekedMessage message in await LoadAsync(
+                queue,
+                engine => [.. page.Select(old => engine.FindMessage(queue, new(queueId, old.Position))).OfType<StoredMessage>()],
+                state == MessageState.Blocking))
+            {
+                searched++;
+                if (message.Has(text))
+                {
+                    found.Add(message);
+                    if (found.Count == maxMessages || (bytes += message.Stored.Message.Length) >= MaxPeekBytes)
+                    {
+                        return (found, searched);
+                    }
+                }
+            }
+        }
+
+        return (found, searched);
+    }
+
+    /// <summary>Deletes, redrives or moves one message. A move also needs the permission to publish to its target.</summary>
+    public async Task ChangeMessageAsync(
+        QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default) =>
+        await ExecuteAsync(new ChangeMessage(queue, handle, action, target), $"{queue}", key);
+
+    private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
+        [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
+
+    private async Task<PeekedMessage[]> LoadAsync(QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
+    {
+        await Caller.RequireReadAsync(queue, Aborted);
+        StoredMessage[]? found = null;
+        bool[] haveGroups = [];
+        BlockingMessage[]? blocking = null;
+        IReadOnlyList<ReceivedMessage> messages =
+            await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
+        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
+            : [.. messages.Select((message, place) => new PeekedMessage(
+                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null, blocking?[place].Why))];
+
+        Delivery[] Find(QueueEngine engine)
+        {
+            if (engine.FindQueue(queue) is not { } info)
+            {
+                return [];
+            }
+
+            found = find(engine);
+            haveGroups = Array.ConvertAll(found, stored => engine.GroupOf(queue, stored.Position) is not null);
+            blocking = blocks ? Array.ConvertAll(found, stored => BlockingMessage.Of(engine, stored, info.Subscribed)) : null;
+            return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
+            {
+                Origin = engine.OriginOf(queue, stored),
+                IsOfStream = info.Settings.IsStream,
+            });
+        }
+    }
+}
+
+/// <summary>A message that stays in its queue, with its holder.</summary>
+/// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
+/// <param name="Why">For <see cref="MessageState.Blocking"/>: why the message still blocks its group.</param>
+public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why)
+{
+    /// <summary>Names the message in a request that changes it.</summary>
+    public MessageHandle Handle => new(Message.Delivery.Queue, Stored.Position);
+
+    /// <summary>
+    /// Whether a text is in the body, the message id, the correlation id, or a header that is written as <c>name=value</c>.
+    /// </summary>
+    public bool Has(string text)
+    {
+        MessageProperties.TryRead(Message.Content.Properties, out MessageProperties properties);
+        List<Field> headers = properties.Headers is { } table ? [.. table] : [];
+        return Message.Content.Body.Span.IndexOf(Encoding.UTF8.GetBytes(text)) >= 0
+            || headers.Select(LineOf).Append(properties.MessageId).Append(properties.CorrelationId)
+                .Any(line => line?.Contains(text, StringComparison.Ordinal) == true);
+
+        static string? LineOf(Field header) => $"{new Utf8Text(header.Name)}=" + (header.Type switch
+        {
+            'A' or 'F' => "",
+            'S' or 'x' => $"{new Utf8Text(header.Value)}",
+            _ => Convert.ToString(header.ToObject(), CultureInfo.InvariantCulture)?.ToLowerInvariant(),
+        });
+    }
+}

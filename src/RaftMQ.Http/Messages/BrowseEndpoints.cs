@@ -1,0 +1,136 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.Http.HttpResults;
+using RaftMQ.Broker;
+using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
+
+namespace RaftMQ.Http.Messages;
+
+/// <summary>Looking at messages, and changing single messages (<c>docs/guides/stuck-queues.md</c>).</summary>
+internal static class BrowseEndpoints
+{
+    public static void Map(IEndpointRouteBuilder routes)
+    {
+        RouteGroupBuilder api = routes.MapFeature("Messages").InVirtualHost().Requires(Requirement.ReadsQueue);
+        api.MapGet("/v1/queues/{queue}/messages", PeekMessagesAsync).AndHead().Produces<PeekResponse>();
+        api.MapGet("/v1/queues/{queue}/messages/{handle}", GetMessageAsync).AndHead().Produces<PeekResponse>();
+        api.MapDelete("/v1/queues/{queue}/messages/{handle}", DeleteMessageAsync);
+        api.MapPost("/v1/queues/{queue}/messages/{handle}/redrive", RedriveMessageAsync);
+        api.MapPost("/v1/queues/{queue}/messages/{handle}/move", MoveMessageAsync);
+    }
+
+    /// <summary>Look at messages and leave them where they are.</summary>
+    /// <param name="state">The state of the messages to show. "blocking" shows those that blocked messages wait for.</param>
+    /// <param name="limit">The maximum number of messages in the response.</param>
+    /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
+    /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    internal static async Task PeekMessagesAsync(
+        HttpContext context, BrokerSession session, string queue,
+        [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
+        [Range(1, 100)] int limit = 10, [Range(0, BrokerSession.MaxPeekBytes)] int maxBodyBytes = 1024,
+        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null)
+    {
+        (QueueName name, MessageState wanted) = (session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true));
+        (List<PeekedMessage> found, int searched) = search is null ? ([.. await session.PeekAsync(name, wanted, limit)], 0)
+            : await session.SearchAsync(name, wanted, search, limit);
+        await MessageWriter.SendAsync(
+            context, [.. found.Select(each => Show(each, maxBodyBytes))], search is null ? "" : $",\"searched\":{searched}");
+    }
+
+    /// <summary>Look at one message, with its whole payload.</summary>
+    internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle) =>
+        await MessageWriter.SendAsync(
+            context, [Show(await session.PeekAsync(session.QueueNamed(queue), Parse(handle)), int.MaxValue)]);
+
+    /// <summary>Delete a message that no consumer holds.</summary>
+    internal static Task<Ok<EmptyResponse>> DeleteMessageAsync(
+        BrokerSession session, string queue, string handle, IdempotencyKey key) =>
+        ChangeAsync(session, queue, handle, MessageAction.Delete, key);
+
+    /// <summary>Make a parked message ready again, with 0 failures.</summary>
+    internal static Task<Ok<EmptyResponse>> RedriveMessageAsync(
+        BrokerSession session, string queue, string handle, IdempotencyKey key) =>
+        ChangeAsync(session, queue, handle, MessageAction.Redrive, key);
+
+    /// <summary>Move a message that no consumer holds to the end of a queue.</summary>
+    internal static Task<Ok<EmptyResponse>> MoveMessageAsync(
+        BrokerSession session, string queue, string handle, JsonBody<MoveMessageRequest> body, IdempotencyKey key) =>
+        ChangeAsync(session, queue, handle, MessageAction.Move, key, body.Value.Queue);
+
+    private static async Task<Ok<EmptyResponse>> ChangeAsync(
+        BrokerSession session, string queue, string handle, MessageAction action, IdempotencyKey key, string target = "")
+    {
+        await session.ChangeMessageAsync(session.QueueNamed(queue), Parse(handle), action, key.Text, Utf8Text.Of(target));
+        return TypedResults.Ok(new EmptyResponse());
+    }
+
+    private static MessageHandle Parse(string handle) => MessageHandle.Parse(handle) ?? throw FieldRule.Refused(
+        "handle", Reason.BadValue, "this is no handle of a message", "a peek shows the handle beside the id, such as 3.0.17");
+
+    private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes)
+    {
+        (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why) = peeked;
+        ReadOnlyMemory<byte> payload = message.Content.Body;
+        ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
+        return new MessageJson(message, shown, writer =>
+        {
+            writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
+            writer.WriteString("handle", $"{peeked.Handle}");
+            WriteOtherProperties(writer, message);
+            if (group is not null)
+            {
+                writer.WriteString("group", $"{group}");
+            }
+
+            if (why is not null)
+            {
+                writer.WriteString("why", why);
+            }
+
+            if (stored.UntilMs is > 0 and < long.MaxValue)
+            {
+                writer.WriteNumber("untilMs", stored.UntilMs);
+            }
+
+            if (shown.Length < payload.Length)
+            {
+                writer.WriteNumber("bodyBytes", payload.Length);
+            }
+        });
+    }
+
+    private static void WriteOtherProperties(Utf8JsonWriter writer, in ReceivedMessage message)
+    {
+        MessageProperties.TryRead(message.Content.Properties, out MessageProperties all);
+        List<(string Name, object? Value)> properties =
+        [
+            ("contentEncoding", all.ContentEncoding), ("deliveryMode", all.DeliveryMode), ("priority", all.Priority),
+            ("expiration", all.Expiration), ("timestamp", all.TimestampSeconds), ("userId", all.UserId), ("appId", all.AppId),
+            ("clusterId", all.ClusterId),
+        ];
+        properties.RemoveAll(property => property.Value is null);
+        if (properties.Count > 0)
+        {
+            writer.WriteStartObject("properties");
+            properties.ForEach(property => writer.WriteString(property.Name, $"{property.Value}"));
+            writer.WriteEndObject();
+        }
+    }
+
+    /// <summary>Returns the length to which a payload is cut, so that no UTF-8 character is split.</summary>
+    private static int CutAt(ReadOnlySpan<byte> payload, int maxBytes)
+    {
+        int end = maxBytes;
+        while (end > 0 && (payload[end] & 0xC0) == 0x80)
+        {
+            end--;
+        }
+
+        return Utf8.IsValid(payload[..end]) ? end : maxBytes;
+    }
+}

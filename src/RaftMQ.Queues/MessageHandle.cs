@@ -1,0 +1,21 @@
+using System.Globalization;
+
+namespace RaftMQ.Queues;
+
+/// <summary>
+/// Names one message in one queue. Queue ids and positions are never reused, so an old handle never names another message.
+/// </summary>
+/// <param name="Position">See <see cref="Queues.Position"/>.</param>
+public readonly record struct MessageHandle(uint QueueId, ulong Position)
+{
+    /// <summary>Reads the result of <see cref="ToString"/>; null for any other text.</summary>
+    public static MessageHandle? Parse(string text) => text.Split('.') is [var first, var second, var third]
+        && uint.TryParse(first, CultureInfo.InvariantCulture, out uint queue)
+        && byte.TryParse(second, CultureInfo.InvariantCulture, out byte priority)
+        && ulong.TryParse(third, CultureInfo.InvariantCulture, out ulong sequence)
+        && new MessageHandle(queue, Queues.Position.Of(priority, sequence)) is var handle && $"{handle}" == text ? handle : null;
+
+    /// <summary>The id of the queue, the priority and the sequence number, for example <c>3.0.17</c>.</summary>
+    public override string ToString() =>
+        $"{QueueId}.{Queues.Position.PriorityOf(Position)}.{Queues.Position.SequenceOf(Position)}";
+}

@@ -1,0 +1,61 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>What <see cref="ChangeMessage"/> does. The numbers are part of the log format.</summary>
+public enum MessageAction : byte
+{
+    /// <summary>Removes the message, as a purge does.</summary>
+    Delete,
+
+    /// <summary>Makes a parked message ready again, as <see cref="RedriveQueue"/> does.</summary>
+    Redrive,
+
+    /// <summary>Moves the message to the end of <see cref="ChangeMessage.Target"/>, without its failures and deaths.</summary>
+    Move,
+}
+
+/// <summary>Deletes, redrives or moves one message that no client holds.</summary>
+/// <param name="Target">For a move, the name of a queue in the same virtual host.</param>
+public readonly record struct ChangeMessage(
+    QueueName Queue, MessageHandle Handle, MessageAction Action, Utf8Text Target = default) : IOperation<ChangeMessage>
+{
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.ChangeMessage;
+
+    static OperationTraits IOperation<ChangeMessage>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue)
+        ?? (Action == MessageAction.Move ? rights.MissingToPublish(Queue.VirtualHost, default, Target) : null);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{Handle} of {Queue}{(Target.IsEmpty ? "" : $" to {Target}")}", Queue.VirtualHost)
+        {
+            Action = $"{Action}-message".ToLowerInvariant(),
+        };
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Purging.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Name(Queue);
+        writer.Number(Handle.QueueId);
+        writer.UInt64(Handle.Position);
+        writer.Number((long)Action);
+        writer.Text(Target);
+    }
+
+    static ChangeMessage IOperation<ChangeMessage>.Read(ref PayloadReader reader) => new(
+        reader.Name(), new MessageHandle(reader.SmallNumber(), reader.UInt64()),
+        (MessageAction)reader.Number((long)MessageAction.Move), reader.Text());
+}

@@ -1,0 +1,39 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>
+/// Stops or resumes the deliveries of a queue. The pause is no setting, so that the declarations of clients still match.
+/// </summary>
+public readonly record struct PauseQueue(QueueName Queue, bool IsPaused) : IOperation<PauseQueue>
+{
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.PauseQueue;
+
+    static OperationTraits IOperation<PauseQueue>.Traits =>
+        new(Placement.InRun, KeyedResult: ResultKind.Declared, IsAudited: true);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => Queue.VirtualHost;
+
+    string? IOperation.QueueText => Queue.ToString();
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Configure, Queue);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new(Queue.ToString(), Queue.VirtualHost) { Action = IsPaused ? null : "resume-queue" };
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+        writer.Name(Queue);
+        writer.Flag(IsPaused);
+    }
+
+    static PauseQueue IOperation<PauseQueue>.Read(ref PayloadReader reader) => new(reader.Name(), reader.Flag());
+}

@@ -1,0 +1,88 @@
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Messages;
+
+/// <summary>The queue jobs has a held message and two ready messages.</summary>
+public sealed class BrowseEndpointsTests : IAsyncLifetime
+{
+    private const string Jobs = "/v1/queues/jobs/messages";
+
+    private Service _service = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _service = await Service.StartAsync();
+        await _service.Put("/v1/queues/jobs");
+        await _service.Put("/v1/queues/log", """{"stream":true}""");
+        await _service.Put("/v1/queues/small", """{"maxMessages":1,"overflow":"drop-oldest"}""");
+        await _service.Post("/v1/queues/small/messages", """{"body":"old"}""");
+        await _service.Post(Jobs, """{"messages":[{"body":"a"},{"body":"b","headers":{"n":7,"on":true}},{"body":"c"}]}""");
+        await _service.Post("/v1/queues/jobs/receive");
+    }
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    [Theory]
+    [InlineData("jobs/messages/1.0.1/move", "jobs", 409, "a consumer holds")]
+    [InlineData("jobs/messages/1.0.9/move", "jobs", 404, "not in the queue")]
+    [InlineData("jobs/messages/3.0.2/move", "jobs", 404, "not in the queue")]
+    [InlineData("jobs/messages/5-63/move", "jobs", 400, "no handle")]
+    [InlineData("jobs/messages/1.0.72057594037927938/move", "jobs", 400, "no handle")]
+    [InlineData("jobs/messages/1.0.2/move", "nowhere", 400, "missing")]
+    [InlineData("jobs/messages/1.0.2/move", "", 400, "missing")]
+    [InlineData("jobs/messages/1.0.2/move", "log", 400, "a stream")]
+    [InlineData("jobs/messages/1.0.2/move", "small", 429, "no space")]
+    [InlineData("jobs/messages/1.0.2/redrive", null, 400, "not parked")]
+    [InlineData("log/messages/2.0.1/move", "jobs", 409, "is a stream")]
+    [InlineData("log/pause", null, 409, "is a stream")]
+    public async Task A_refused_change_says_why_and_changes_nothing(string path, string? target, int status, string text)
+    {
+        string before = (await _service.Get("/v1/queues")).Body;
+
+        Reply reply = await _service.Post($"/v1/queues/{path}", target is null ? null : $$"""{"queue":"{{target}}"}""");
+
+        reply.Status.ShouldBe(status, reply.Body);
+        reply.Body.ShouldContain(text);
+        (await _service.Get("/v1/queues")).Body.ShouldBe(before);
+    }
+
+    [Theory]
+    [InlineData("c", "c")]
+    [InlineData("n%3D7", "b")]
+    [InlineData("on%3Dtrue", "b")]
+    [InlineData("a", "")]
+    public async Task A_search_finds_bodies_and_headers_in_one_state(string text, string bodies) =>
+        BodiesOf(await _service.Get($"{Jobs}?search={text}")).ShouldBe(bodies);
+
+    [Fact]
+    public async Task A_search_reads_several_pages_and_says_where_it_has_stopped()
+    {
+        string filler = string.Join(',', Enumerable.Repeat($$"""{"body":"{{new string('x', 500)}}"}""", 499));
+        for (int i = 0; i < 11; i++)
+        {
+            await _service.Post(Jobs, $$"""{"messages":[{"body":"n{{i}}!"},{{filler}}]}""");
+        }
+
+        Reply reply = await _service.Get($"{Jobs}?search=!&limit=100");
+
+        BodiesOf(reply).ShouldBe("n0! n1! n2! n3! n4! n5! n6! n7! n8! n9!");
+        reply.Json.GetProperty("searched").GetInt32().ShouldBe(5_000);
+    }
+
+    [Fact]
+    public async Task A_paused_queue_delivers_nothing_until_it_is_resumed_and_still_matches_its_declaration()
+    {
+        await _service.Post("/v1/queues/jobs/pause");
+
+        BodiesOf(await _service.Post("/v1/queues/jobs/receive")).ShouldBe("");
+        (await _service.Put("/v1/queues/jobs")).Status.ShouldBe(200);
+        (await _service.Get("/v1/overview")).Body.ShouldContain("jobs is paused, with 2 ready messages");
+        await _service.Post($"{Jobs}/1.0.2/move", """{"queue":"jobs"}""");
+        await _service.Post("/v1/queues/jobs/resume");
+
+        BodiesOf(await _service.Post("/v1/queues/jobs/receive", """{"maxMessages":9}""")).ShouldBe("c b");
+    }
+
+    private static string BodiesOf(Reply reply) =>
+        string.Join(' ', reply.Json.GetProperty("messages").EnumerateArray().Select(message => message.GetProperty("body")));
+}
