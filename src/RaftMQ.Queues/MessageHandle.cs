@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Queues;
 
@@ -18,4 +19,17 @@ public readonly record struct MessageHandle(uint QueueId, ulong Position)
     /// <summary>The id of the queue, the priority and the sequence number, for example <c>3.0.17</c>.</summary>
     public override string ToString() =>
         $"{QueueId}.{Queues.Position.PriorityOf(Position)}.{Queues.Position.SequenceOf(Position)}";
+}
+
+/// <summary>What <see cref="ChangeMessage"/> does. The numbers are part of the log format.</summary>
+public enum MessageAction : byte
+{
+    /// <summary>Removes the message, as a purge does.</summary>
+    Delete,
+
+    /// <summary>Makes a parked message ready again, as <see cref="RedriveQueue"/> does.</summary>
+    Redrive,
+
+    /// <summary>Moves the message to the end of <see cref="ChangeMessage.Target"/>, without its failures and deaths.</summary>
+    Move,
 }

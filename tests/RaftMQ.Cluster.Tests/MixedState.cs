@@ -32,6 +32,8 @@ internal static class MixedState
         await SendAsync(node, HttpMethod.Put, "queues/log/offsets/audit?", new { offset = 2 });
         await ReceiveAsync(node, "ordered");
         (await SendAsync(node, HttpMethod.Get, "queues/ordered?")).ShouldContain("\"blocked\":2");
+        await SendAsync(node, HttpMethod.Put, "queues/paused?");
+        await SendAsync(node, HttpMethod.Post, "queues/paused/pause?");
         foreach (string queue in (string[])["jobs", "jobs", "dead"])
         {
             string?[] receipts = [await ReceiveAsync(node, queue)];

@@ -118,7 +118,7 @@ internal sealed class EngineInvariants
                 "Q6: a message that was handed out alone is the only one of its consumer");
         }
 
-        (!queue.Settings.SingleActiveConsumer && queue.Messages.Ready > 0 && !queue.HasWork
+        (!queue.IsPaused && !queue.Settings.SingleActiveConsumer && queue.Messages.Ready > 0 && !queue.HasWork
             && queue.Consumers.All().Any(id => state.Consumers.Find(id)!.IsFree))
             .ShouldBeFalse("Q9: no ready message waits beside a free consumer");
         queue.Indexed.HasWork.ShouldBe(queue.HasWork, "Q9: a queue with work is known");

@@ -32,6 +32,9 @@ internal sealed record QueueCondition(
     /// <summary>Whether more messages were delivered than are held. The consumers then work, even if they reject all.</summary>
     private bool HasTurnover => Rate(Figure.Delivered) * Samples.Interval.TotalSeconds > Counts.Held + 1;
 
+    private string? Repeated => Heads.Where(IsRepeated).Select(head => head.Message).ToArray() is [var message, ..]
+        ? $"message {message.Entry}-{message.Offset} was delivered {message.DeliveryCount:N0} times" : null;
+
     private string Who => Counts.Consumers == 1 ? "the only consumer"
         : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
 
@@ -79,17 +82,16 @@ internal sealed record QueueCondition(
         _ when Info.Settings.IsStream => null,
         _ when Info.IsPaused => new(
             "paused",
-            $"deliveries are paused, with {Messages(Waiting)} waiting{(Counts.FullQueues > 0 ? "; it is full" : WhenFull())}"),
+            $"deliveries are paused, with {Messages(Waiting)} waiting{(Counts.FullQueues > 0 ? "; it is full" : WhenFull())}"
+            + (Repeated is null ? "" : $"; {Repeated}: move or delete it, or set a failure limit")),
         { FullQueues: > 0 } => new("full", $"the queue is full with {Messages(Waiting)}, and refuses new ones"),
         _ when Waiting > 0 && IsAtLimit =>
             new("full", $"the queue is full with {Messages(Waiting)}, so each new message pushes one out"),
         _ when Rate(Figure.Accepted) > 0 => null,
-        _ when Heads.Where(IsRepeated).Select(head => head.Message).ToArray() is [var message, ..] => new(
-            "failing",
-            $"message {message.Entry}-{message.Offset} was delivered {message.DeliveryCount:N0} times, and none is accepted"),
+        _ when Repeated is not null => new("failing", $"{Repeated}, and none is accepted"),
         { Ready: > 0, Consumers: > 0 } when !HasTurnover => Naming(
             consumers, "at-prefetch",
-            $"{Who} has used up its prefetch, and has accepted nothing for seconds, with {Messages(Counts.Ready)} ready"),
+            $"{Who} has used up its prefetch, and has not accepted a message lately, with {Messages(Counts.Ready)} ready"),
         { Ready: > 0 } when Rate(Figure.Delivered) == 0 =>
             new("no-consumer", $"nobody is receiving, with {Messages(Counts.Ready)} ready{WhenFull()}"),
         _ when Blocking is { } message => new("blocked-group", $"a group waits for message {message.Id}, which {message.Why}")
@@ -98,12 +100,12 @@ internal sealed record QueueCondition(
                 .FirstOrDefault(),
         },
         { Ready: 0, Held: > 0 } when OldestAgeMs >= LongHoldMs && !HasTurnover => Naming(
-            consumers, "holding", $"the consumers hold {Messages(Counts.Held)}, and have accepted nothing for seconds"),
+            consumers, "holding", $"the consumers hold {Messages(Counts.Held)}, and have not accepted one lately"),
         _ => null,
     };
 
     private bool IsRepeated(StoredMessage head) => head.Message.DeliveryCount >= ManyDeliveries
-        && (head.State is MessageState.Held or MessageState.Delayed || Rate(Figure.Redelivered) > 0);
+        && (Info.IsPaused || head.State is MessageState.Held or MessageState.Delayed || Rate(Figure.Redelivered) > 0);
 
     private QueueDiagnosis Movement()
     {

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Contracts;

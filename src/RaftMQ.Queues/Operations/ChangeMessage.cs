@@ -5,19 +5,6 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>What <see cref="ChangeMessage"/> does. The numbers are part of the log format.</summary>
-public enum MessageAction : byte
-{
-    /// <summary>Removes the message, as a purge does.</summary>
-    Delete,
-
-    /// <summary>Makes a parked message ready again, as <see cref="RedriveQueue"/> does.</summary>
-    Redrive,
-
-    /// <summary>Moves the message to the end of <see cref="ChangeMessage.Target"/>, without its failures and deaths.</summary>
-    Move,
-}
-
 /// <summary>Deletes, redrives or moves one message that no client holds.</summary>
 /// <param name="Target">For a move, the name of a queue in the same virtual host.</param>
 public readonly record struct ChangeMessage(

@@ -157,7 +157,7 @@ public enum Refusal : byte
     /// <summary>Only a parked message can be redriven.</summary>
     NotParked,
 
-    /// <summary>The target of a move does not exist, is exclusive, is a stream, or would let the message expire at once.</summary>
+    /// <summary>The target of a move does not exist, is exclusive, is a stream, or has the time to live 0.</summary>
     InvalidTarget,
 
     /// <summary>The queue that would get a moved or redriven message is full.</summary>

@@ -44,7 +44,7 @@ public sealed class PageDataTests(Chromium chromium, SharedCluster shared)
     {
         ConsoleCluster cluster = await shared.GetAsync();
         await using Tab tab = await chromium.OpenAsync();
-        await tab.Page.RouteAsync("**/v1/events", route => route.FulfillAsync(new() { Status = 429 }));
+        await tab.Page.RouteAsync("**/v1/events*", route => route.FulfillAsync(new() { Status = 429 }));
 
         await tab.Page.GotoAsync($"{cluster.Url(1)}/console");
 

@@ -137,8 +137,11 @@ public sealed class PageTests(Chromium chromium, SharedCluster shared)
             await tab.Page.GotoAsync($"{cluster.Url(1)}/console");
             IJSHandle shown =
                 await tab.Page.WaitForFunctionAsync("() => document.querySelector('.chart canvas') && performance.now()");
+
+            // The list of stuck queues is live data, which the page asks for after it is shown.
             return (await shown.JsonValueAsync<double>(), await tab.Page.EvaluateAsync<long>(
-                "performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"));
+                "performance.getEntries().filter(entry => !entry.name.includes('/v1/queues?'))"
+                + ".reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)"));
         }
     }
 

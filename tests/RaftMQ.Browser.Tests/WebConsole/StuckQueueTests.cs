@@ -22,6 +22,7 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await using Tab tab = await chromium.OpenAsync();
 
         await tab.Page.GotoAsync(cluster.Url(1));
+        await Expect(tab.Card("Not moving now")).ToContainTextAsync("hung: the only consumer");
         await tab.Link("Queues").ClickAsync();
         await Expect(tab.Row("hung")).ToContainTextAsync("at prefetch");
         await tab.Link("hung").ClickAsync();

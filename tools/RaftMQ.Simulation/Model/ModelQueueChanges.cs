@@ -170,7 +170,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             MessageAction.Redrive when !queue.TryRedrive(message) => Refusal.TargetFull,
             MessageAction.Move when ofTarget != Refusal.None || target!.Settings.IsStream => Refusal.InvalidTarget,
             MessageAction.Move when target.Settings.TimeToLiveMs == 0 => Refusal.InvalidTarget,
-            MessageAction.Move when !target.HasSpaceFor(message) => Refusal.TargetFull,
+
+            // The copy needs space beside the original, also within one queue.
+            MessageAction.Move when !target.HasSpaceFor(message with { }) => Refusal.TargetFull,
             MessageAction.Move when !engine.Exchanges.HasVirtualHost(change.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
             _ => Refusal.None,
         };

@@ -57,6 +57,22 @@ public sealed class HistoryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_event_stream_begins_with_the_earlier_counts_and_rates()
+    {
+        await Http.Patch("/v1/queues/jobs", """{"maxPerGroup":1,"groupByRoutingKey":true}""");
+        await SampleAsync();
+        await PublishAsync(9);
+        await Http.Post("/v1/queues/jobs/messages", """{"body":"m","delayMs":3600000}""");
+        await SampleAsync();
+
+        using EventReader events = await Http.Listen("?history=true&queue=jobs");
+
+        (await events.NextAsync("history")).EnumerateObject()
+            .Select(series => series.Value[1].Show("totals.ready", "totals.blocked", "totals.delayed", "rates.published"))
+            .ShouldBe(["1 8 1 2", "1 8 1 2"]);
+    }
+
+    [Fact]
     public async Task A_rate_is_left_out_without_a_sample_and_falls_to_0_after_the_traffic()
     {
         (await Http.Get(Jobs)).Json.Show("message_stats.publish", PublishRate).ShouldBe("0 -");

@@ -28,7 +28,7 @@ export const createQueue = () => ({
 export const changeQueue = ({ queue, settings }) => ({
     title: `Change ${queue}`,
     verb: 'Save',
-    text: 'An application that declares the queue must then declare the new values. A policy avoids that.',
+    text: 'An empty field means its grey value. An application that declares the queue must then declare the new values.',
     reads: inHost(path`/v1/queues/${queue}`),
     loss: (values, now) => lossOfChange(now?.settings ?? settings, changedSettings(values, settings)),
     name: queue,

@@ -31,11 +31,13 @@ const STATES = {
     flowing: { tone: 'good' },
 };
 
-export const StateBadge = ({ state }) => html`<${Badge} tone=${STATES[state]?.tone}>${state.replace('-', ' ')}<//>`;
+/** A consumer that has never got a message points to a missing binding. */
+export const StateBadge = ({ queue: { consumers, diagnosis: { state } } }) => html`
+    <${Badge} tone=${state === 'unused' && consumers > 0 ? 'warning' : STATES[state]?.tone}>${state.replace('-', ' ')}<//>`;
 
 export const Diagnosis = ({ queue, queue: { diagnosis: { state, text } } }) => html`
     <section class="card" aria-label="Diagnosis">
         <ul class="problems">
-            <li><${StateBadge} state=${state} /><div><strong>${text}</strong></div>${STATES[state]?.remedy?.(queue)}</li>
+            <li><${StateBadge} queue=${queue} /><div><strong>${text}</strong></div>${STATES[state]?.remedy?.(queue)}</li>
         </ul>
     </section>`;

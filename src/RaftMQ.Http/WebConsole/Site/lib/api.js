@@ -42,8 +42,12 @@ export function inHost(target, parameters = {}) {
 /** Sends a request, and returns the response if it has succeeded. */
 export async function open({ method = 'GET', path: target, body, upload, key, keepalive }, signal) {
     const { header } = credentials.value;
+    const isManagement = target.startsWith('/api/');
+
+    // As in RabbitMQ, the management API wants credentials also from the guest.
+    const authorization = header ?? (isManagement && `Basic ${btoa('guest:guest')}`);
     const headers = {
-        ...(header && { Authorization: header }),
+        ...(authorization && { Authorization: authorization }),
         ...((body || upload) && { 'Content-Type': 'application/json' }),
         ...(key && { 'Idempotency-Key': key }),
     };
@@ -55,7 +59,8 @@ export async function open({ method = 'GET', path: target, body, upload, key, ke
         return response;
     }
 
-    if (response.status === 401 && header === credentials.value.header) {
+    // The management API also uses 401 for a missing role.
+    if (response.status === 401 && !isManagement && header === credentials.value.header) {
         credentials.update({ wasRefused: true });
     }
 

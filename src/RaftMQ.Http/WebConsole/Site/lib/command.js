@@ -23,7 +23,7 @@ export function raftmq(command, values = [], options = {}) {
 
 /** The request as a curl line. It never shows a password. */
 export function curl({ method = 'GET', path, body, upload, file }) {
-    const user = userName();
+    const user = userName() ?? (path.startsWith('/api/') && 'guest:guest');
     const shown = body?.password ? { ...body, password: 'PASSWORD' } : body;
     const words = [
         ...(user ? ['-u', user] : []),

@@ -1,21 +1,33 @@
+import { StateBadge } from '../components/diagnosis.js';
 import { nodeColumns, summaryOf } from '../components/nodes.js';
-import { Card, Heading, Loaded } from '../components/parts.js';
+import { Card, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Problems } from '../components/problems.js';
 import { Table } from '../components/table.js';
 import { Traffic } from '../components/traffic.js';
+import { inHost } from '../lib/api.js';
 import { bytes, count } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { html } from '../lib/preact.js';
+import { useResource } from '../lib/resource.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 
+const STUCK = ['failing', 'at-prefetch', 'holding', 'blocked-group'];
+const MOST_HELD = { sort: 'held', order: 'desc', limit: 20, diagnose: true };
+
 export function OverviewPage() {
     const { overview, history, error } = useStore(live);
+
+    // The warnings of the node wait for minutes. A person who is looking wants to know now.
+    const busy = useResource(overview?.totals?.held > 0 && inHost('/v1/queues', MOST_HELD), { refreshMs: 5_000 });
+    const stuck = (busy.isPrevious || busy.error ? [] : busy.data?.queues ?? [])
+        .filter(({ diagnosis }) => STUCK.includes(diagnosis.state));
     return html`
         <${Heading} title="Overview" />
         <${Loaded} resource=${{ data: overview }}>
             ${() => html`
-                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} />
+                <${Health} overview=${overview} isCurrent=${!error && !overview.stale} isStuck=${stuck.length > 0} />
+                ${stuck.length > 0 && html`<${Stuck} queues=${stuck} />`}
                 <${Traffic} points=${history} />
                 ${overview.nodes.length > 0 && html`
                     <${Card} title="Nodes">
@@ -25,10 +37,20 @@ export function OverviewPage() {
         <//>`;
 }
 
-function Health({ overview, isCurrent }) {
+const Stuck = ({ queues }) => html`
+    <${Card} title="Not moving now" hint="Among the ${MOST_HELD.limit} queues of this virtual host with the most held messages.">
+        <ul class="problems">
+            ${queues.map(queue => html`
+                <li key=${queue.queue}>
+                    <${StateBadge} queue=${queue} /><div><${QueueLink} name=${queue.queue} />: ${queue.diagnosis.text}</div>
+                </li>`)}
+        </ul>
+    <//>`;
+
+function Health({ overview, isCurrent, isStuck }) {
     const { problems, totals } = overview;
     const [tone, title] = problems.length > 0 ? [problems[0].severity, count(problems.length, 'problem')]
-        : isCurrent ? ['good', 'All is well'] : ['', 'The current state is unknown'];
+        : !isCurrent ? ['', 'The current state is unknown'] : isStuck ? ['', 'No warnings yet'] : ['good', 'All is well'];
     const size = totals
         && [count(totals.queues, 'queue'), count(totals.consumers, 'consumer'), `${bytes(totals.bytes)} of messages`];
     return html`

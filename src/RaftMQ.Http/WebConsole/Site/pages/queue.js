@@ -102,7 +102,8 @@ function QueueBindings({ name }) {
             buttons=${html`<${ActionButton} action=${() => bind({ queue: name })}>Add binding<//>`}>
             <${Loaded} resource=${resource}>
                 ${({ bindings }) => html`
-                    <${Bindings} bindings=${bindings.slice(0, 20)} empty="No exchange leads here. Publishers name the queue." />`}
+                    <${Bindings} bindings=${bindings.slice(0, 20)}
+                        empty="No exchange leads here. Only a message that names the queue arrives." />`}
             <//>
         <//>`;
 }
@@ -119,7 +120,7 @@ function Settings({ queue }) {
     ];
     const policy = queue.policy && html`<a href=${link('policies')}>${queue.policy}</a>`;
     return html`
-        <${Card} title="Settings" hint="The others have their defaults."
+        <${Card} title="Settings" hint="Queues from AMQP have RabbitMQ's defaults. The dialog explains each setting."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
             <${Facts} facts=${[...shown.map(factOf), ['Policy', policy]]} />
         <//>`;

@@ -16,8 +16,8 @@ const COLUMNS = [
     { title: 'Name', sort: 'name', cell: ({ queue }) => html`<${QueueLink} name=${queue} />` },
     {
         title: 'State',
-        cell: ({ diagnosis: { state, text, oldestAgeMs } }) => html`
-            <span title=${text}><${StateBadge} state=${state} /></span>
+        cell: (queue, { text, oldestAgeMs } = queue.diagnosis) => html`
+            <span title=${text}><${StateBadge} queue=${queue} /></span>
             ${oldestAgeMs != null && html`<p class="hint">oldest ${duration(oldestAgeMs)}</p>`}`,
     },
     {
