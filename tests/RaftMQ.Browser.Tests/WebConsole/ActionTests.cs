@@ -22,7 +22,7 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync("Publish", "Published", ("Body", "second"));
         await tab.BeginAsync("Receive one");
         await tab.SubmitAsync();
-        await Expect(tab.Dialog().Locator(".message")).ToContainTextAsync("firstuser42");
+        await Expect(tab.Dialog().Locator(".message")).ToContainTextAsync("firstHeadersuser42");
         await tab.Field("What becomes of it").SelectOptionAsync("accept");
         await tab.FinishAsync("removed");
         await Expect(tab.Button("Ready 1")).ToBeVisibleAsync();

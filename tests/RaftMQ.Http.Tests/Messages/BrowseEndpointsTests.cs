@@ -1,3 +1,4 @@
+using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Messages;
@@ -11,7 +12,7 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _service = await Service.StartAsync();
+        _service = await Service.StartAsync(new EngineLimits());
         await _service.Put("/v1/queues/jobs");
         await _service.Put("/v1/queues/log", """{"stream":true}""");
         await _service.Put("/v1/queues/small", """{"maxMessages":1,"overflow":"drop-oldest"}""");
@@ -60,7 +61,7 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
         string filler = string.Join(',', Enumerable.Repeat($$"""{"body":"{{new string('x', 500)}}"}""", 499));
         for (int i = 0; i < 11; i++)
         {
-            await _service.Post(Jobs, $$"""{"messages":[{"body":"n{{i}}!"},{{filler}}]}""");
+            (await _service.Post(Jobs, $$"""{"messages":[{"body":"n{{i}}!"},{{filler}}]}""")).Status.ShouldBe(200);
         }
 
         Reply reply = await _service.Get($"{Jobs}?search=!&limit=100");

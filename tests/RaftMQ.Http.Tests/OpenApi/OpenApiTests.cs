@@ -95,7 +95,7 @@ public sealed class OpenApiTests : IAsyncLifetime
             }
         }
 
-        compared.ShouldBe(12);
+        compared.ShouldBe(14);
     }
 
     [Fact]
