@@ -17,6 +17,13 @@ public sealed partial class QueueEngine
     /// <summary>The statistics of the queue with this id, or null if the queue does not exist.</summary>
     public QueueStatistics? StatisticsOf(uint queue) => _state.Queues.Find(queue)?.ToStatistics(CountedSince);
 
+    /// <summary>The settings that the policy or the operator policy of a queue sets; none if the queue does not exist.</summary>
+    public QueueSetting[] SettingsOfPolicies(QueueName name) => _state.Queues.Find(name) is not { } queue ? [] :
+    [
+        .. Enum.GetValues<QueueSetting>().Where(setting => setting != QueueSetting.None
+            && (queue.Policy?.Settings.Names(setting) == true || queue.OperatorPolicy?.Settings.Names(setting) == true)),
+    ];
+
     /// <summary>
     /// The statistics of the queues that exist now. Entries may be applied between the steps of the enumeration, so a caller can
     /// spread its work. A queue that is deleted before its step is left out.

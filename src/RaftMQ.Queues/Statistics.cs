@@ -53,6 +53,9 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
 
     /// <summary>Whether one more message of average size would be refused, or would evict a message.</summary>
     public bool IsAtLimit { get; init; }
+
+    /// <summary>The publishes that the queue's own limits have refused. Not replicated.</summary>
+    public long Refused { get; init; }
 }
 
 /// <summary>An amount for each state of messages, as RabbitMQ counts them.</summary>

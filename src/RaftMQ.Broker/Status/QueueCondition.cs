@@ -12,7 +12,8 @@ namespace RaftMQ.Broker.Status;
 /// <param name="Heads">The first message of each state, except parked.</param>
 /// <param name="Blocking">The message that the first blocked message waits for.</param>
 internal sealed record QueueCondition(
-    QueueInfo Info, Reading Reading, bool IsAtLimit, StoredMessage[] Heads, long? OldestAgeMs, BlockingMessage? Blocking)
+    QueueInfo Info, Reading Reading, QueueStatistics Statistics, StoredMessage[] Heads, long? OldestAgeMs,
+    BlockingMessage? Blocking)
 {
     private const int OutlinePoints = 30;
     private const int MaxNamedConsumers = 3;
@@ -39,7 +40,6 @@ internal sealed record QueueCondition(
         : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
 
     /// <summary>Runs on the replica's thread, and looks only at the first message of each state.</summary>
-    /// <param name="nowMs">The log time.</param>
     public static QueueCondition Of(QueueEngine queues, QueueInfo info, HistoryView history, long nowMs)
     {
         MessageCounts counts = queues.CountsOf(info.Name)!.Value;
@@ -48,7 +48,7 @@ internal sealed record QueueCondition(
         StoredMessage[] heads = [.. states.SelectMany(state => queues.Messages(info.Name, state).Take(1))];
         long? oldestMs = heads.Where(head => head.State != MessageState.Delayed).Min(head => (long?)head.Message.PublishedMs);
         return new QueueCondition(
-            info, new Reading(counts, history.Of(statistics)), statistics.IsAtLimit, heads,
+            info, new Reading(counts, history.Of(statistics)), statistics, heads,
             oldestMs > nowMs ? 0 : nowMs - oldestMs,
             counts.Blocked == 0 ? null
                 : BlockingMessage.Of(queues, queues.Messages(info.Name, MessageState.Blocking).First(), counts.Consumers));
@@ -58,6 +58,7 @@ internal sealed record QueueCondition(
     public QueueDiagnosis Diagnose(IEnumerable<ListedConsumer> consumers) => (Obstacle(consumers) ?? Movement()) with
     {
         Rates = Reading.Rates,
+        Refused = Statistics.Refused,
         OldestAgeMs = OldestAgeMs,
         Lengths = Reading.Trend.OutlineOf(Figure.Messages, OutlinePoints),
     };
@@ -84,8 +85,11 @@ internal sealed record QueueCondition(
             "paused",
             $"deliveries are paused, with {Messages(Waiting)} waiting{(Counts.FullQueues > 0 ? "; it is full" : WhenFull())}"
             + (Repeated is null ? "" : $"; {Repeated}: move or delete it, or set a failure limit")),
-        { FullQueues: > 0 } => new("full", $"the queue is full with {Messages(Waiting)}, and refuses new ones"),
-        _ when Waiting > 0 && IsAtLimit =>
+        { FullQueues: > 0 } => new(
+            "full",
+            $"the queue is full with {Messages(Waiting)}, and refuses new ones"
+            + (Statistics.Refused > 0 ? $" ({Statistics.Refused:N0} so far)" : "")),
+        _ when Waiting > 0 && Statistics.IsAtLimit =>
             new("full", $"the queue is full with {Messages(Waiting)}, so each new message pushes one out"),
         _ when Rate(Figure.Accepted) > 0 => null,
         _ when Repeated is not null => new("failing", $"{Repeated}, and none is accepted"),

@@ -164,14 +164,10 @@ public static partial class QueueProblems
         };
     }
 
-    private static string? Full(string queue, QueueResponse info)
-    {
-        string change = $"raftmq queue set {queue} --{(IsFullOfBytes(info) ? "max-bytes" : "max-messages")} N";
-        return !IsFull(info) ? null
-            : RefusesWhenFull(info)
-                ? $"the queue is full, and new messages are refused; receive some, or raise the limit: {change}"
-            : $"the queue is full, and each new message removes the oldest one; to raise the limit: {change}";
-    }
+    private static string? Full(string queue, QueueResponse info) =>
+        info.Diagnosis?.State != "full" ? null
+        : $"to make room, receive messages, or raise the limit: raftmq queue set {queue} "
+            + $"--{(IsFullOfBytes(info) || SettingOf(info, "maxMessages") is null ? "max-bytes" : "max-messages")} N";
 
     private static string? Policy(QueueFacts facts) =>
         facts.Policy is not { } policy ? null

@@ -65,13 +65,16 @@ public sealed record QueueDiagnosis(
     /// <summary>Missing in the first second of the node's history.</summary>
     public OverviewRates? Rates { get; init; }
 
+    /// <summary>The publishes that the queue's limits have refused, since this node last loaded a snapshot.</summary>
+    public long Refused { get; init; }
+
     /// <summary>The age of the oldest message at the head of the ready, held or blocked messages.</summary>
     public long? OldestAgeMs { get; init; }
 
     /// <summary>The number of messages, without delayed ones, at up to 31 times in the last hour. The oldest is first.</summary>
     public IReadOnlyList<long> Lengths { get; init; } = [];
 
-    /// <summary>"argument" or "policy" for each setting whose value is not a default. Missing in a list of queues.</summary>
+    /// <summary>"argument" or "policy" for each setting that is not left to its default. Missing in a list of queues.</summary>
     public IReadOnlyDictionary<string, string>? Origins { get; init; }
 }
 

@@ -97,7 +97,8 @@ internal static class QueueEndpoints
             : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
-            Diagnosis = diagnosis is null ? null : diagnosis with { Origins = OriginsOf(found) },
+            Diagnosis = diagnosis is null ? null
+                : diagnosis with { Origins = OriginsOf(found, await session.ListSettingsOfPoliciesAsync(name)) },
             Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
         });
     }
@@ -175,16 +176,20 @@ internal static class QueueEndpoints
         NextOffset = queue.Offsets?.Next,
     };
 
-    /// <summary>Finds the last step that has changed each value: the declaration, or the policies.</summary>
-    private static Dictionary<string, string> OriginsOf(QueueInfo queue)
+    /// <summary>Finds who has set each value, directly or through another setting. An argument wins a tie.</summary>
+    private static Dictionary<string, string> OriginsOf(QueueInfo queue, QueueSetting[] ofPolicies)
     {
+        QueueSettingValues own = SettingValues.Of(queue.Declared, queue.Declaration.Sets);
+        QueueSettingValues ruled = SettingValues.Of(queue.Settings, setting => ofPolicies.Contains(setting));
         QueueSettingValues declared = SettingValues.Of(queue.Declared, _ => true);
         QueueSettingValues defaults = SettingValues.Of(queue.Declaration.Defaults, _ => true);
         return (
             from setting in SettingValues.Of(queue.Settings, _ => true)
-            let isDeclared = JsonNode.DeepEquals(setting.Value, declared[setting.Key])
-            where !isDeclared || !JsonNode.DeepEquals(setting.Value, defaults[setting.Key])
-            select (setting.Key, isDeclared ? "argument" : "policy")).ToDictionary();
+            let isChanged = !JsonNode.DeepEquals(setting.Value, declared[setting.Key])
+            let isOwn = own.GetValueOrDefault(setting.Key) is not null
+                || !JsonNode.DeepEquals(setting.Value, defaults[setting.Key])
+            where isChanged || isOwn || ruled.GetValueOrDefault(setting.Key) is not null
+            select (setting.Key, isOwn && !isChanged ? "argument" : "policy")).ToDictionary();
     }
 
     private static ConsumerResponse ResponseOf(ListedConsumer listed)

@@ -245,6 +245,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         {
             Queue queue = _targets[i];
             RequestResult full = space.CheckQueue(queue, publish.Content.EncodedBytes, publish.Content.Body.Length);
+            queue.Refused += full.FullQueue is null ? 0 : 1;
             if (full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone))
             {
                 return full;

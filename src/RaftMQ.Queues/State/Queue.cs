@@ -110,6 +110,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>Not replicated.</summary>
     public DeliveryCounters Deliveries { get; private set; }
 
+    /// <inheritdoc cref="QueueStatistics.Refused"/>
+    public long Refused { get; set; }
+
     public QueueMessages Messages { get; } = new(memory, host, id);
 
     public QueueConsumers Consumers { get; } = new(memory, host);
@@ -347,6 +350,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         MemoryBytes = QueueTable.MemoryBytesOf(name, Declaration) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
         UsedAtMs = UsedAtMs,
         IsAtLimit = IsAtLimit,
+        Refused = Refused,
         HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 

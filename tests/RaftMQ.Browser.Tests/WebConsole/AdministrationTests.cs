@@ -16,8 +16,10 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await cluster.SendAsync("PUT /v1/queues/one?vhost=a%2Ftenant");
         await tab.ShouldLookRightAsync("vhosts");
         await tab.Link("a/tenant").ClickAsync();
-        await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", "77"));
-        await Expect(tab.Row("maxQueues").Locator("[data-title=Allowed]")).ToHaveTextAsync("77");
+        await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", "1"));
+        await tab.GoAsync("overview");
+        await tab.Link("Raise the limit").ClickAsync();
+        await Expect(tab.Row("maxQueues").Locator("[data-title=Allowed]")).ToHaveTextAsync("1");
         await tab.ShouldLookRightAsync("vhost");
         await tab.ActAsync("Change maxQueues", "Changed", ("Allowed", ""));
         await Expect(tab.Row("maxQueues")).ToContainTextAsync("no limit");
@@ -35,7 +37,7 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/queues/ruled", new { maxFailures = 3 });
         await cluster.SendAsync(
-            "PUT /v1/policies/own", new { pattern = "ruled*", settings = new { maxBytes = (int?)null, allOrNone = false } });
+            "PUT /v1/policies/own", new { pattern = "ruled*", settings = new { maxBytes = (int?)null, allOrNone = true } });
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies");
 
         await tab.ActAsync("Change own", "Saved own", ("Message limit", "9"));
@@ -47,11 +49,12 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync(
             "Add operator policy", "Saved cap", ("Name", "cap"), ("Pattern", "^ruled"), ("Definition", "max-length=7"));
 
-        await Expect(tab.Row("ruled*").Locator("p")).ToHaveTextAsync(["maxMessages=9", "maxBytes=null", "allOrNone=false"]);
+        await Expect(tab.Row("ruled*").Locator("p")).ToHaveTextAsync(["maxMessages=9", "maxBytes=null", "allOrNone=true"]);
         await Expect(tab.Row("theirs").Filter(new() { HasText = "-4" })).ToContainTextAsync("dead-letter-exchange=\"5\"");
         await tab.ShouldLookRightAsync("policies");
         await tab.GoAsync("queues/ruled");
         await Expect(tab.Card("Settings").Locator("dd")).ToContainTextAsync(["3 argument", "none default", "7 policy"]);
+        await Expect(tab.Card("Settings").Locator("dd").Filter(new() { HasText = "policy" })).ToHaveCountAsync(2);
         await tab.Link("own").ClickAsync();
         foreach (string name in (string[])["own", "new", "theirs", "cap"])
         {
@@ -111,6 +114,13 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await robot.ActAsync("Add policy", "operator", ("Name", "mine"), ("Pattern", "none"), ("Failure limit", "2"));
         await robot.GoAsync("definitions");
         await robot.ActAsync("Export", "refused");
+        await robot.Button("Cancel").ClickAsync();
+        await robot.BeginAsync("Import");
+        await robot.Field("File").SetInputFilesAsync(new FilePayload { Name = "a", MimeType = "a/b", Buffer = "{}"u8.ToArray() });
+        await robot.FinishAsync("refused");
+        await robot.LoadAsync("users");
+        await Expect(robot.Page.Locator("main")).ToContainTextAsync("admin");
+        await Expect(robot.Button("New token for robot")).ToHaveCountAsync(0);
         await robot.LoadAsync("vhosts/%2F");
         await Expect(robot.Row("maxQueues")).ToBeVisibleAsync();
         await Expect(robot.Page.Locator("main button")).ToHaveCountAsync(0);

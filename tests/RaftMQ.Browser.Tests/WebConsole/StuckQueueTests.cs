@@ -72,6 +72,11 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
 
         await Expect(tab.Card("Where would this go?")).ToContainTextAsync("To 1 queue: refunds");
         await tab.ShouldLookRightAsync("exchange");
+        await cluster.SendAsync("POST /v1/exchanges/amq.match/bindings", new { queue = "refunds", headers = new { level = 7 } });
+        await tab.LoadAsync("exchanges/amq.match");
+        await tab.Field("Headers").FillAsync("level=7");
+        await tab.Button("Find queues").ClickAsync();
+        await Expect(tab.Card("Where would this go?")).ToContainTextAsync("To 1 queue: refunds");
         (await cluster.NumberAsync("/v1/queues/refunds", "published")).ShouldBe(0);
     }
 
@@ -121,6 +126,53 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
         await tab.ActAsync($"Move {message}", "no write permission", ("To the queue", "mails"));
         await tab.Button("Cancel").ClickAsync();
         await tab.ActAsync($"Delete {message}", "A consumer holds the message");
+    }
+
+    [BrowserFact]
+    public async Task A_user_who_loses_a_permission_can_no_longer_download_redrive_search_or_test_a_route()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.AddUserAsync("leaver", "none");
+        await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^mails" });
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(2), "queues/mails?state=parked&search=nobody");
+        await tab.LogInAsync("leaver");
+        string message = $"message {await tab.Page.Locator(".message strong").First.InnerTextAsync()}";
+
+        foreach (string action in (string[])["Redrive", "Download"])
+        {
+            await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^mails" });
+            await tab.Page.ReloadAsync();
+            await tab.BeginAsync($"{action} {message}");
+            await cluster.SendAsync("PUT /v1/users/leaver/permissions/%2F", new { read = "^nothing" });
+            await tab.FinishAsync("permission");
+            await tab.Button("Cancel").ClickAsync();
+        }
+
+        await tab.Button("Search").ClickAsync();
+        await Expect(tab.Card("Oldest messages")).ToContainTextAsync("no read permission");
+        await tab.ShouldLookRightAsync("refused");
+
+        await cluster.SendAsync("DELETE /v1/users/leaver/permissions/%2F");
+        await tab.LoadAsync("exchanges/events");
+        await Expect(tab.Page.Locator("main")).ToContainTextAsync("permission");
+        await Expect(tab.Button("Find queues")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task A_higher_limit_does_not_change_what_a_full_queue_does()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await using IConnection client = await cluster.ConnectAsync("declarer");
+        IChannel channel = await client.CreateChannelAsync(cancellationToken: Token);
+        Dictionary<string, object?> arguments = new() { ["x-max-length"] = 1 };
+        await channel.QueueDeclareAsync("ring", true, false, false, arguments, cancellationToken: Token);
+        await cluster.PublishAsync("ring", "a");
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "queues/ring");
+
+        await tab.ActAsync("Raise the limit", "Changed", ("Message limit", "2"));
+        await cluster.PublishAsync("ring", "b", "c");
+
+        await Expect(tab.Card("Diagnosis")).ToContainTextAsync("full with 2 messages, so each new message pushes one out");
     }
 
     [BrowserFact]

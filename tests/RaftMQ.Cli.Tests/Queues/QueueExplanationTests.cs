@@ -41,15 +41,17 @@ public sealed class QueueExplanationTests
         }).ShouldBe([finding]);
 
     [Theory]
-    [InlineData("""{"held":1,"settings":{"maxMessages":1}}""", null)]
-    [InlineData("""{"delayed":1,"settings":{"maxMessages":1,"overflow":"reject"}}""",
-        "the queue is full, and new messages are refused; receive some, or raise the limit: "
-        + "raftmq queue set jobs --max-messages N")]
-    [InlineData("""{"delayed":1,"bytes":9,"settings":{"maxBytes":9,"overflow":"drop-oldest"}}""",
-        "the queue is full, and each new message removes the oldest one; to raise the limit: "
-        + "raftmq queue set jobs --max-bytes N")]
-    public void A_full_queue_is_reported(string info, string? finding) =>
-        QueueProblems.Explain(FactsOf(info)).Skip(1).ShouldBe(finding is null ? [] : [finding]);
+    [InlineData("idle", """{"maxMessages":1}""", null)]
+    [InlineData("full", """{"maxMessages":1,"maxBytes":99}""", "--max-messages")]
+    [InlineData("full", """{"maxMessages":5,"maxBytes":9}""", "--max-bytes")]
+    [InlineData("full", """{"maxBytes":10}""", "--max-bytes")]
+    public void The_advice_for_a_full_queue_names_the_limit_to_raise(string state, string settings, string? option)
+    {
+        QueueFacts facts = FactsOf($$"""{"delayed":1,"bytes":9,"diagnosis":{"state":"{{state}}"},"settings":{{settings}}}""");
+
+        QueueProblems.Explain(facts).Skip(1).ShouldBe(
+            option is null ? [] : [$"to make room, receive messages, or raise the limit: raftmq queue set jobs {option} N"]);
+    }
 
     [Fact]
     public void Receiving_is_not_advised_for_a_queue_with_a_single_active_consumer() =>

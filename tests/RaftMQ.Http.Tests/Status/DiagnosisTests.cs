@@ -1,4 +1,5 @@
 using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
 using RaftMQ.Http.Tests.Management.Statistics;
 
 namespace RaftMQ.Http.Tests.Status;
@@ -66,6 +67,23 @@ public sealed class DiagnosisTests : IAsyncLifetime
         }
 
         (await DiagnoseAsync()).StartsWith("failing", StringComparison.Ordinal).ShouldBe(isFailing);
+    }
+
+    [Fact]
+    public async Task A_full_queue_counts_its_refusals_and_an_argument_is_named_even_if_it_equals_the_default()
+    {
+        Dictionary<string, object?> arguments =
+            new() { ["x-max-length"] = 1, ["x-overflow"] = "reject-publish", ["x-single-active-consumer"] = false };
+        await _channel.QueueDeleteAsync("jobs", cancellationToken: Token);
+        await _channel.QueueDeclareAsync("jobs", true, false, false, arguments, cancellationToken: Token);
+
+        await PublishAsync(1);
+        await Should.ThrowAsync<PublishException>(() => PublishAsync(1));
+        await Should.ThrowAsync<PublishException>(() => PublishAsync(1));
+
+        (await DiagnoseAsync()).ShouldBe("full the queue is full with 1 message, and refuses new ones (2 so far)");
+        (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).Show("diagnosis.origins.singleActiveConsumer")
+            .ShouldBe("argument");
     }
 
     private async Task<ulong> ReceiveAsync() => (await _channel.BasicGetAsync("jobs", autoAck: false, Token))!.DeliveryTag;

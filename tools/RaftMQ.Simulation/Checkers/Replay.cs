@@ -173,7 +173,7 @@ internal sealed class Replay
 
         foreach (ModelQueue queue in Model.Queues)
         {
-            long messages = queue.HeldBy(0).Count() + queue.HeldBy(Holder.Isolated).Count();
+            long messages = queue.IsPaused ? 0 : queue.HeldBy(0).Count() + queue.HeldBy(Holder.Isolated).Count();
             string name = queue.Name.ToString();
             if (!_forReceives.TryGetValue(name, out List<(ulong Index, long Messages)>? counts))
             {

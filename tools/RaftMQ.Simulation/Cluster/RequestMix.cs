@@ -32,6 +32,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     private readonly string[] _queues = _allQueues[..plan.Queues];
     private readonly List<ClientRequest> _keyed = [];
     private readonly HostileTopology? _hostile = DrawHostile(plan.Random.Fork(Purpose.Clients).Fork(1));
+    private readonly bool _hasOperator = plan.Random.Fork(Purpose.Clients).Fork(5).Percent(10);
     private int _declarations;
     private int _lastBody;
     private int _lastKey;
@@ -77,6 +78,11 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         {
             return kind < 94 ? Create(DrawName(random, queue), random)
                 : queue == _topic ? ClientRequest.Names : Topology.DrawChange(random, queue, key);
+        }
+
+        if (_hasOperator && kind >= 82 && queue != _topic)
+        {
+            return DrawIntervention(random, queue, key);
         }
 
         if (kind < 10 && queue != _topic)
@@ -151,6 +157,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         // A redrive leaves a message parked if the queue would drop the message.
         bool staysParked = queue is { Parked: > 0, Settings: { Overflow: not QueueOverflow.Reject, MaxMessages: 0 } };
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Id, ofConsumers)
+            : queue.IsPaused ? ClientRequest.Of(new PauseQueue(queue.Name, IsPaused: false))
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Settings.Type != QueueType.Native && (HasDeadLetters(queue) || queue.Parked > 0)
@@ -207,6 +214,21 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         < 50 => ListOf(random, () => hostile.NextPublish(Encoding.UTF8.GetBytes(NewBody()))),
         _ => ClientRequest.Of(new PurgeQueue(random.OneOf<QueueName>([.. hostile.Queues]))),
     };
+
+    /// <summary>Returns what an operator does in the console: pause or resume a queue, or change one of its messages.</summary>
+    private ClientRequest DrawIntervention(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key)
+    {
+        QueueInfo? found = Reference?.FindQueue(queue);
+        StoredMessage[] messages = found is null ? [] : [.. Reference!.Messages(queue).Take(20)];
+        if (messages.Length == 0 || random.Percent(25))
+        {
+            return ClientRequest.Of(new PauseQueue(queue, found?.IsPaused != true), key);
+        }
+
+        var handle = new MessageHandle(found!.Id, random.OneOf<StoredMessage>(messages).Position);
+        MessageAction action = random.OneOf<MessageAction>(Enum.GetValues<MessageAction>());
+        return ClientRequest.Of(new ChangeMessage(queue, handle, action, new Utf8Text(DrawWorkQueue(random).Utf8)), key);
+    }
 
     /// <summary>
     /// Whether a queue holds dead letters that are not routed yet. Such a queue must be purged: routing needs free memory, and

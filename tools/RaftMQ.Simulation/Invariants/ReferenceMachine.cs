@@ -150,7 +150,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
         Leases.OnApplied(_operations, _results);
         findings.Checks++;
         bool mayHideChange = _operations.Count > 1
-            && _operations.Exists(operation => operation is ChangeQueue or SetPolicy or DeletePolicy or RedriveQueue);
+            && _operations.Exists(each => each is ChangeQueue or SetPolicy or DeletePolicy or RedriveQueue or ChangeMessage);
         if (_order.Check(Machine.State, mayHideChange) is { } violation)
         {
             findings.Report("I26", $"after entry {entry.Index}: {violation}");

@@ -1,6 +1,10 @@
+import { hasRole } from '../lib/login.js';
 import { html } from '../lib/preact.js';
 import { link } from '../lib/route.js';
 import { Badge } from './parts.js';
+
+/** Commands for which the linked page has a button. */
+const WITH_BUTTON = /raftmq (cluster (replace|limits)|vhost limits)/;
 
 /** What is wrong and what to do, in the words of the node. */
 export const Problems = ({ problems, hasLinks }) => html`
@@ -10,12 +14,15 @@ export const Problems = ({ problems, hasLinks }) => html`
                 <${Badge} tone=${severity}>${severity}<//>
                 <div>
                     <strong>${text}</strong>
-                    ${advice && (queue == null ? html`<p>${withCommands(advice)}</p>`
+                    ${advice && (queue == null && !WITH_BUTTON.test(advice) ? html`<p>${withCommands(advice)}</p>`
                         : html`<details><summary>In a terminal</summary><p>${withCommands(advice)}</p></details>`)}
                 </div>
                 ${hasLinks && queue != null && html`
                     <a href=${link('queues', queue, { vhost, state: code === 'parked' && code })}>Open the queue</a>`}
-                ${hasLinks && queue == null && node != null && html`<a href=${link('cluster')}>Open the cluster</a>`}
+                ${hasLinks && queue == null && node != null && hasRole('monitor') && html`
+                    <a href=${link('cluster')}>Open the cluster</a>`}
+                ${code === 'limit' && advice.includes('raftmq ') && html`
+                    <a href=${advice.includes('raftmq vhost') ? link('vhosts', vhost) : link('limits')}>Raise the limit</a>`}
             </li>`)}
     </ul>`;
 

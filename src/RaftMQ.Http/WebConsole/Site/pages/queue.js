@@ -134,6 +134,7 @@ const Totals = ({ queue }) => html`
             ['Expired', number(queue.expired)],
             ['Dropped', number(queue.dropped)],
             ['Dead-lettered or moved', number(queue.moved)],
+            ['Refused, as this node has seen', number(queue.diagnosis.refused)],
             ['Size now', bytes(queue.bytes)],
         ]} />
     <//>`;
