@@ -1,4 +1,4 @@
-# Three nodes on one machine. Create the certificates first: docs/guides/containers.md
+# Three nodes on one machine. Create the certificates first: docs/tutorials/containers.md
 name: raftmq
 
 x-node: &node

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus (docs/guides/monitoring.md). Give each cluster a job of its own.
+# Alert rules for Prometheus (docs/operations/monitoring.md). Give each cluster a job of its own.
 groups:
   - name: raftmq
     rules:
@@ -32,7 +32,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} refuses publishes, because disks or memory are full"
-          description: "Consume or purge messages, or give the nodes more space. See docs/guides/full-disks.md."
+          description: "Consume or purge messages, or give the nodes more space. See docs/operations/full-disks.md."
 
       - alert: RaftMQNodeNotReady
         expr: raftmq_node_ready == 0
@@ -71,7 +71,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk or the memory of {{ $labels.instance }} is full"
-          description: "Consume or purge messages, or give the node more space. See docs/guides/full-disks.md."
+          description: "Consume or purge messages, or give the node more space. See docs/operations/full-disks.md."
 
       - alert: RaftMQDiskAlmostFull
         expr: raftmq_disk_free_bytes < 0.15 * (raftmq_disk_free_bytes + raftmq_disk_usage_bytes) and raftmq_node_ready == 1
@@ -103,7 +103,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Work waits {{ $value | humanizeDuration }} for the {{ $labels.thread }} thread of {{ $labels.instance }}"
-          description: "The replica thread needs processor time, the others a faster disk. See docs/guides/sizing.md."
+          description: "The replica thread needs processor time, the others a faster disk. See docs/operations/sizing.md."
 
       - alert: RaftMQParkedMessages
         expr: max by (job) (raftmq_messages{state="parked"}) > 0
@@ -140,4 +140,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires in less than 30 days"
-          description: "Renew it with raftmq secure node. See docs/guides/secure-a-cluster.md."
+          description: "Renew it with raftmq secure node. See docs/operations/secure-a-cluster.md."

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>Follows docs/guides/recover-from-a-failed-entry.md with a program that has a bug in apply.</summary>
+/// <summary>Follows docs/operations/recover-from-a-failed-entry.md with a program that has a bug in apply.</summary>
 [Collection("cluster")]
 public sealed partial class FailedEntryTests
 {

@@ -1,4 +1,4 @@
-"""Publishes through the HAProxy of docs/guides/behind-a-proxy.md while nodes fail. No confirmed message may be lost."""
+"""Publishes through the HAProxy of docs/operations/behind-a-proxy.md while nodes fail. No confirmed message may be lost."""
 import json
 import os
 import re
@@ -106,7 +106,7 @@ logins = urllib.request.HTTPPasswordMgrWithPriorAuth()
 logins.add_password(None, [f"http://127.0.0.1:{port}" for port in HTTP.values()], "guest", "guest", is_authenticated=True)
 urllib.request.install_opener(urllib.request.build_opener(urllib.request.HTTPBasicAuthHandler(logins)))
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("haproxy: the time is over"))
-with open("docs/guides/behind-a-proxy.md") as page, tempfile.TemporaryDirectory() as folder:
+with open("docs/operations/behind-a-proxy.md") as page, tempfile.TemporaryDirectory() as folder:
     os.chdir(folder)
     nodes = {node: start_node(node) for node in NODES}
     processes = list(nodes.values())

@@ -94,7 +94,7 @@ def wait_for_probe(objects, node, name):
 
 
 def inside(command):
-    """Runs a command as docs/guides/kubernetes.md does."""
+    """Runs a command as docs/operations/kubernetes.md does."""
     return shell(f"ip netns exec 1 env RAFTMQ_CONTAINER=true raftmq {command} --url https://localhost:8080 --certificate 1/tls")
 
 

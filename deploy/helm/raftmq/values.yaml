@@ -1,4 +1,4 @@
-# One release is one cluster. docs/guides/kubernetes.md explains these values.
+# One release is one cluster. docs/operations/kubernetes.md explains these values.
 
 image:
   # Required, because no image is published yet. For example registry.example.com/raftmq

@@ -87,7 +87,7 @@ public static class ClusterProblems
             "start the missing nodes, or correct members in the configuration file of every node"),
         { LostFolders: { } lost } => (
             $"the data folders of {Plural.Nodes(lost)} are empty, and the other voters are too few to elect a leader",
-            "if the old folders cannot be restored: raftmq recover (docs/guides/recover-from-losing-a-majority.md)"),
+            "if the old folders cannot be restored: raftmq recover (docs/operations/recover-from-losing-a-majority.md)"),
 
         // In a joint configuration, both the old and the new voters need a majority.
         { Leader: null } => MissingVoters(report, ClusterMember.Incoming) ?? MissingVoters(report, ClusterMember.Outgoing),
@@ -138,7 +138,7 @@ public static class ClusterProblems
 
         if (VersionDelay(survey.Report) is { } delay)
         {
-            yield return new(Warning, "upgrade", delay, "run the same program on all nodes (docs/guides/upgrade.md)");
+            yield return new(Warning, "upgrade", delay, "run the same program on all nodes (docs/operations/upgrade.md)");
         }
     }
 

@@ -91,7 +91,7 @@ internal sealed record LimitUse(
         string end = !IsReached ? "" : IsOwn ? ", and gets no more" : ", and gets no more; what is left is kept for others";
         string remedy = IsOwn
                 ? $", or raise the limit: raftmq vhost limits {QueueProblems.Quoted(hostName)} --set {setting}=NUMBER"
-            : isDisk ? ", or give the node more disk (docs/guides/full-disks.md)"
+            : isDisk ? ", or give the node more disk (docs/operations/full-disks.md)"
             : Node is not null ? ", or connect to other nodes"
             : Resource == Resource.MemoryBytes ? ", or give the smallest node more memory"
             : setting is null ? ""

@@ -14,7 +14,8 @@ internal static class NodeProblems
     /// </summary>
     public const int MaxLagMs = 1_000;
 
-    public const string FreeSpace = "consume or purge messages, or give the node more disk or memory (docs/guides/full-disks.md)";
+    public const string FreeSpace =
+        "consume or purge messages, or give the node more disk or memory (docs/operations/full-disks.md)";
 
     /// <summary>A disk or a memory budget is reported when this fraction is used.</summary>
     private const double NearlyFull = 0.9;
@@ -79,7 +80,7 @@ internal static class NodeProblems
             string state = days < 0 ? "has expired" : $"expires within {Plural.Of(days + 1, "day")}";
             yield return new(
                 days < CertificateCriticalDays ? Critical : Warning, "certificate", $"a certificate of node {node} {state}",
-                "renew it with raftmq secure (docs/guides/secure-a-cluster.md)", node);
+                "renew it with raftmq secure (docs/operations/secure-a-cluster.md)", node);
         }
     }
 

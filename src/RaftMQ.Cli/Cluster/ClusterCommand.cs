@@ -184,7 +184,7 @@ internal static class ClusterCommand
     private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask
         : Console.Error.WriteLineAsync(
             $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority, "
-            + "beginning with raftmq secure authority add (docs/guides/secure-a-cluster.md#replace-the-authority)");
+            + "beginning with raftmq secure authority add (docs/operations/secure-a-cluster.md#replace-the-authority)");
 
     private static AddMemberRequest MemberOf(ParseResult arguments, Option<string> client, Option<string> peer)
     {

@@ -18,7 +18,7 @@ internal static class HealthChecks
 {
     public const string SocketVariable = "RAFTMQ_STATUS_SOCKET";
 
-    private const string FreeSpace = "see docs/guides/full-disks.md";
+    private const string FreeSpace = "see docs/operations/full-disks.md";
 
     /// <summary>RabbitMQ's default for <c>await_startup</c>.</summary>
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(5);

@@ -13,7 +13,7 @@ internal static class RabbitTools
     /// <summary>The first argument of <c>raftmq</c> that selects these programs.</summary>
     public const string Word = "as";
 
-    private const string Guide = "docs/guides/containers.md";
+    private const string Guide = "docs/tutorials/containers.md";
 
     /// <summary>Our commands, each with the subcommands of RabbitMQ that it replaces.</summary>
     public static IReadOnlyList<(string Ours, string Theirs)> Replacements { get; } =

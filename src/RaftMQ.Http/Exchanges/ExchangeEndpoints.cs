@@ -8,7 +8,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Exchanges;
 
-/// <summary>Exchanges (<c>docs/reference/exchanges.md</c>).</summary>
+/// <summary>Exchanges (<c>docs/features/exchanges.md</c>).</summary>
 internal static class ExchangeEndpoints
 {
     private const int MaxRoutedNames = 1_000;

@@ -10,7 +10,7 @@ using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Http.Messages;
 
-/// <summary>Looking at messages, and changing single messages (<c>docs/guides/stuck-queues.md</c>).</summary>
+/// <summary>Looking at messages, and changing single messages (<c>docs/operations/stuck-queues.md</c>).</summary>
 internal static class BrowseEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -10,7 +10,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Streams;
 
-/// <summary>Reads streams, and keeps the offsets of their named readers (<c>docs/guides/streams.md</c>).</summary>
+/// <summary>Reads streams, and keeps the offsets of their named readers (<c>docs/features/streams.md</c>).</summary>
 internal static class StreamEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

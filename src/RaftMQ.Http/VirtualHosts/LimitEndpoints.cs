@@ -6,7 +6,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Http.VirtualHosts;
 
-/// <summary>The limits of a virtual host and of a user, and their usage (<c>docs/reference/virtual-hosts.md</c>).</summary>
+/// <summary>The limits of a virtual host and of a user, and their usage (<c>docs/features/virtual-hosts.md</c>).</summary>
 internal static class LimitEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -5,7 +5,7 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http.VirtualHosts;
 
-/// <summary>Virtual hosts separate queues and exchanges of the same name (<c>docs/reference/virtual-hosts.md</c>).</summary>
+/// <summary>Virtual hosts separate queues and exchanges of the same name (<c>docs/features/virtual-hosts.md</c>).</summary>
 internal static class VirtualHostEndpoints
 {
     public static void Map(IEndpointRouteBuilder routes)

@@ -30,5 +30,5 @@ public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason
     /// <param name="node">The name of the node with the full disk in the text, for example "this node".</param>
     public static string NoSpaceAdvice(string node) =>
         $"the snapshot needs space beside the current data of {node}: free space, consume most messages, "
-        + $"or stop {node} and empty its data folder (docs/guides/full-disks.md)";
+        + $"or stop {node} and empty its data folder (docs/operations/full-disks.md)";
 }

@@ -9,7 +9,7 @@ namespace RaftMQ.Server.Hosting;
 /// <summary>Tells the operator which log entry cannot be applied. A node and <c>raftmq recover</c> use the same words.</summary>
 internal static class FailedEntries
 {
-    public const string Guide = "docs/guides/recover-from-a-failed-entry.md";
+    public const string Guide = "docs/operations/recover-from-a-failed-entry.md";
 
     /// <summary>Writes the stack trace for a bug report, and returns the failure that ends the command.</summary>
     /// <param name="failure">The exception from applying the entry.</param>

@@ -70,7 +70,7 @@ internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPo
             : "passwords and messages cross the network in clear text"
                 + (hasOpenPeers ? $", and port {Peers.Port} accepts other nodes without a login" : "")
                 + "; to secure this node, create certificates with `raftmq secure init`, mount them, and set RAFTMQ_TLS_FOLDER "
-                + "(docs/guides/secure-a-cluster.md)";
+                + "(docs/operations/secure-a-cluster.md)";
     }
 
     private static bool IsWidened(HostPort configured, IPEndPoint listen) =>

@@ -4,7 +4,7 @@ using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
-/// <summary>The steps "From one node to three" of <c>docs/guides/grow-and-shrink.md</c>.</summary>
+/// <summary>The steps "From one node to three" of <c>docs/operations/grow-and-shrink.md</c>.</summary>
 public sealed class SingleNodeGrowthTests : IDisposable
 {
     private readonly FakeRoot _root = new();

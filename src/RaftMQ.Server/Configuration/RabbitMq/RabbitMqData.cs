@@ -33,7 +33,7 @@ internal static class RabbitMqData
         return found is null ? own : throw new CommandFailedException(
             ExitCode.DataRefused,
             $"{found} has data of RabbitMQ, which RaftMQ cannot read; start RaftMQ with a new volume, and move the messages from "
-            + "a running RabbitMQ with `raftmq migrate` (docs/guides/moving-from-rabbitmq.md), or delete that folder if you "
+            + "a running RabbitMQ with `raftmq migrate` (docs/tutorials/moving-from-rabbitmq.md), or delete that folder if you "
             + "do not need its queues and users");
     }
 

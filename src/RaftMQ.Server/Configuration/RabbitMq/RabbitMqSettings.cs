@@ -202,7 +202,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         {
             throw new ConfigurationException(
                 group, "RabbitMQ's configuration forbids AMQP in clear text, and this node has no certificates; set "
-                + "RAFTMQ_TLS_FOLDER (docs/guides/secure-a-cluster.md), or RAFTMQ_AMQP_LISTEN=off");
+                + "RAFTMQ_TLS_FOLDER (docs/operations/secure-a-cluster.md), or RAFTMQ_AMQP_LISTEN=off");
         }
 
         string? key = keys.Below(group).OrderBy(each => each != group + ".default").FirstOrDefault();

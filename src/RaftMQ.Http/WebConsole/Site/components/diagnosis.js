@@ -1,4 +1,4 @@
-// What the node says about one queue, and the button that helps (docs/guides/stuck-queues.md).
+// What the node says about one queue, and the button that helps (docs/operations/stuck-queues.md).
 import { bind } from '../actions/exchanges.js';
 import { receiveOne } from '../actions/messages.js';
 import { changeQueue, pauseQueue, redrive, resumeQueue } from '../actions/queues.js';
