@@ -49,7 +49,7 @@ internal static class PlaygroundPage
         {
             (response.StatusCode, response.ContentType) = (StatusCodes.Status404NotFound, "text/plain");
             await response.WriteAsync(archive is null
-                ? "This program was built without the playground; build it with -c Release or -p:Playground=true.\n"
+                ? "This program was built without the playground; add -p:Playground=true to dotnet run.\n"
                 : $"The playground has no such file; open {Path}/.\n");
         }
     }

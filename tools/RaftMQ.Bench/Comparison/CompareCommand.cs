@@ -22,7 +22,7 @@ internal static class CompareCommand
         Option<long> backlog = command.Number("--backlog", "Waiting messages for memory and restart.", 500_000, 1, 100_000_000);
         Option<string> repository = command.With(new Option<string>("--write")
         {
-            Description = "Replace the figures in README.md and docs/internals/performance.md of this repository.",
+            Description = "Replace the figures and charts of docs/internals/performance.md of this repository.",
             HelpName = "DIR",
         });
         command.SetAction(parsed =>

@@ -10,7 +10,6 @@ internal sealed class Pages
 
     private static readonly (string File, string Place, Func<Tables, string> Text)[] Places =
     [
-        ("README.md", @"(?<=## Beside RabbitMQ\n)\|.*(\n\|.*)*", tables => tables.Summary),
         (Performance, Between("comparison"), tables => $"{tables.Conditions}\n\n{tables.Comparison}"),
         (Performance, Between("costs"), tables => tables.Costs),
     ];

@@ -35,14 +35,6 @@ internal sealed class Tables(ComparedFlow[] flows, long seconds)
         ["load", Ours, Theirs, "RaftMQ is"],
         Rows.Select(row => (string[])[row.Name, row.Metric.Text(row.Ours), row.Metric.Text(row.Theirs), row.Verdict]));
 
-    /// <summary>The same figures in four lines, for the README.</summary>
-    public string Summary => Table(
-        ["", .. Rows.Select(row => row.Name)],
-        [
-            [Ours, .. Rows.Select(row => row.Metric.Text(row.Ours))],
-            [Theirs, .. Rows.Select(row => row.Metric.Text(row.Theirs))],
-        ]);
-
     /// <summary>What the leader of RaftMQ spends on each message.</summary>
     public string Costs => Table(
         ["load", "process", .. Threads, "read per byte", "written per byte"],
