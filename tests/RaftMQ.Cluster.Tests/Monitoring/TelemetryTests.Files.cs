@@ -10,22 +10,27 @@ public sealed partial class TelemetryTests
     private static readonly string[] _targetLabels = ["job", "instance"];
 
     [Fact]
-    public async Task The_reference_has_exactly_the_metrics_with_their_types_and_labels()
+    public async Task The_table_of_metrics_is_generated()
     {
         string[] lines = await AllLinesAsync();
         ILookup<string, (string Name, string Value)> labels = LabelsOf(lines);
+        Dictionary<string, string> types = Comments("# TYPE");
+        Dictionary<string, string> helps = Comments("# HELP");
 
-        IEnumerable<string> real = lines.Where(line => line.StartsWith("# TYPE", StringComparison.Ordinal)).Distinct()
-            .Select(line => line.Split(' '))
-            .Select(words => Row(
-                words[2], words[3], labels[words[2]].Concat(labels[$"{words[2]}_sum"]).Select(each => each.Name)));
+        ReferencePages.ShouldHaveTable(
+            "metrics.md", "metrics", ["name and labels", "type", "meaning"],
+            types.Keys.Order(StringComparer.Ordinal).Select(name => new[] { WithLabels(name), types[name], helps[name] }));
 
-        DocumentedMetric().Matches(Read("docs/reference/metrics.md"))
-            .Select(row => Row(row.Groups[1].Value, row.Groups[2].Value, Words(row.Groups[3].Value)))
-            .ShouldBe(real, ignoreOrder: true);
+        Dictionary<string, string> Comments(string start) =>
+            lines.Where(line => line.StartsWith(start, StringComparison.Ordinal)).Distinct()
+                .Select(line => line.Split(' ', 4)).ToDictionary(words => words[2], words => words[3]);
 
-        static string Row(string name, string type, IEnumerable<string> labels) =>
-            $"{name} {type} {string.Join(',', labels.Distinct().Order())}";
+        string WithLabels(string name)
+        {
+            string list = string.Join(", ", labels[name].Concat(labels[$"{name}_sum"]).Select(label => $"`{label.Name}`")
+                .Distinct().Order(StringComparer.Ordinal));
+            return list.Length == 0 ? $"`{name}`" : $"`{name}` ({list})";
+        }
     }
 
     [Fact]
@@ -80,16 +85,7 @@ public sealed partial class TelemetryTests
         lines.Where(line => line[0] != '#').SelectMany(line => Pairs(line).Select(label => (Metric: line.Split('{')[0], label)))
             .ToLookup(each => each.Metric, each => each.label);
 
-    private static string Read(string path)
-    {
-        DirectoryInfo folder = new(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(folder.FullName, "RaftMQ.slnx")))
-        {
-            folder = folder.Parent.ShouldNotBeNull("the tests run inside the repository");
-        }
-
-        return File.ReadAllText(Path.Combine(folder.FullName, path));
-    }
+    private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePages.Root(), path));
 
     /// <summary>The metrics of the totals and of each queue, after a publish and a purge.</summary>
     private async Task<string[]> AllLinesAsync()
@@ -99,9 +95,6 @@ public sealed partial class TelemetryTests
         IEnumerable<Task<string[]>> totals = cluster.Serve.Nodes.Select(node => cluster.ScrapeAsync(node.Id));
         return [.. (await Task.WhenAll(totals)).SelectMany(lines => lines), .. await cluster.ScrapeAsync(leader, "?queue=*")];
     }
-
-    [GeneratedRegex(@"^\| `(\w+)` \| (counter|gauge|histogram) \|([^|]*)\|", RegexOptions.Multiline)]
-    private static partial Regex DocumentedMetric();
 
     [GeneratedRegex(@"^ +expr: (.+)$", RegexOptions.Multiline)]
     private static partial Regex RuleExpression();

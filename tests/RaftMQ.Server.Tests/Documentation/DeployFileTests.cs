@@ -90,7 +90,7 @@ public sealed class DeployFileTests
 
     private static string[] Texts(JsonNode? list) => [.. list!.AsArray().Select(item => $"{item}")];
 
-    private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePageTests.Root(), "deploy", path));
+    private static string Read(string path) => File.ReadAllText(Path.Combine(ReferencePages.Root(), "deploy", path));
 
     private static JsonNode Yaml(string path)
     {

@@ -1,28 +1,66 @@
+using System.CommandLine;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
+using RaftMQ.Cli;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Hosting;
+using RaftMQ.Testing.Http;
 using RaftMQ.Testing.Processes;
+using static RaftMQ.Testing.ReferencePages;
 
 namespace RaftMQ.Server.Tests.Documentation;
 
-/// <summary>The pages of <c>docs/reference</c> match the program exactly.</summary>
+/// <summary>The pages of <c>docs/reference</c> match the program. <c>RAFTMQ_REWRITE_PAGES=1</c> updates their tables.</summary>
 public sealed partial class ReferencePageTests
 {
     [Fact]
-    public void The_list_of_errors_contains_exactly_the_reasons_and_their_status()
-    {
-        string[] expected =
-        [
-            .. Reason.All.Select(reason => $"| `{reason.Token}` | {reason.Status} | {reason.Title} | {reason.Advice} | " +
-                $"{(reason.RetryAfterSeconds == 0 ? "–" : reason.RetryAfterSeconds.ToString(null as IFormatProvider))} |"),
-        ];
+    public void The_table_of_errors_is_generated() => ShouldHaveTable(
+        "errors.md", "errors", ["status and code", "what happened", "what to do"],
+        Reason.All.Select(reason => new[]
+        {
+            $"{reason.Status} `{reason.Token}`", reason.Title,
+            reason.Advice + (reason.RetryAfterSeconds == 0 ? "" : $" ({reason.RetryAfterSeconds} s)"),
+        }));
 
-        Page("errors.md").Where(line => line.StartsWith("| `", StringComparison.Ordinal)).ShouldBe(expected);
+    [Fact]
+    public void The_table_of_commands_is_generated()
+    {
+        ShouldHaveTable("commands.md", "commands", ["`raftmq …`", "what it does"], RowsBelow(CommandLine.Build(), ""));
+
+        static IEnumerable<string[]> RowsBelow(Command parent, string prefix) =>
+            parent.Subcommands.Where(command => !command.Hidden).SelectMany(command =>
+            {
+                IEnumerable<string[]> below = RowsBelow(command, $"{prefix}{command.Name} ");
+                return command.Action is null
+                    ? below
+                    : below.Prepend([$"`{prefix}{command.Name}`", FirstSentence(command.Description!)]);
+            });
+    }
+
+    [Fact]
+    public async Task The_tables_of_routes_are_generated()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits());
+        JsonElement paths = (await service.Get("/v1/openapi.json")).Json.GetProperty("paths");
+
+        IEnumerable<IGrouping<string, string[]>> tables =
+            from path in paths.EnumerateObject()
+            where path.Name.StartsWith("/v1/", StringComparison.Ordinal)
+            from method in path.Value.EnumerateObject()
+            let summary = FirstSentence($"{method.Value.GetProperty("summary")}")
+            let row = new[] { $"`{method.Name.ToUpperInvariant()} {path.Name}`", summary }
+            group row by $"{method.Value.GetProperty("tags")[0]}".ToLowerInvariant();
+
+        tables.ShouldNotBeEmpty();
+        foreach (IGrouping<string, string[]> table in tables)
+        {
+            ShouldHaveTable("http-api.md", table.Key, ["request", "what it does"], table);
+        }
     }
 
     [Fact]
@@ -40,121 +78,119 @@ public sealed partial class ReferencePageTests
     }
 
     [Fact]
-    public void Every_exit_code_is_documented()
+    public void The_table_of_exit_codes_is_generated() => ShouldHaveTable(
+        "exit-codes.md", "exit codes", ["code", "what happened", "does starting again help?"],
+        ExitCode.All.Select(code => new[] { $"{code.Value} `{code.Name}`", code.Meaning, code.NeedsPerson ? "no" : ByHand }));
+
+    [Fact]
+    public void Systemd_does_not_restart_a_node_that_needs_a_person()
     {
-        string[] rows = [.. Page("exit-codes.md").Where(line => ExitCodeRow().IsMatch(line))];
-
-        rows.Length.ShouldBe(ExitCode.All.Count);
-        foreach ((ExitCode code, string row) in ExitCode.All.Zip(rows))
-        {
-            row.ShouldStartWith($"| {code.Value} | `{code.Name}` | {code.Meaning} |");
-            row.Contains("a person", StringComparison.Ordinal).ShouldBe(code.NeedsPerson, row);
-        }
-
         IEnumerable<int> forPeople = ExitCode.All.Where(code => code.NeedsPerson).Select(code => code.Value);
         string setting = "RestartPreventExitStatus=" + string.Join(' ', forPeople);
-        Page("exit-codes.md").ShouldContain(setting);
-        Page("../../deploy/systemd/raftmq.service").ShouldContain(setting);
+        Read("exit-codes.md").ShouldContain(setting);
+        Read("../../deploy/systemd/raftmq.service").ShouldContain(setting);
     }
 
     [Fact]
-    public void Every_configuration_key_is_documented_with_variable_bounds_and_default()
+    public void The_tables_of_configuration_keys_are_generated()
     {
-        string[] rows = [.. Page("configuration.md").Where(line => KeyRow().IsMatch(line))];
-
-        rows.Select(row => KeyRow().Match(row).Groups[1].Value)
-            .ShouldBe(
-                [.. Settings.All.Select(setting => setting.Key), .. MembersReader.Keys.Select(key => "members[]." + key)],
-                ignoreOrder: true);
-        foreach (Setting setting in Settings.All)
+        foreach (IGrouping<string, Setting> section
+            in Settings.All.GroupBy(setting => setting.Key.Split('.') is [var first, _] ? first : "node"))
         {
-            string row = rows.Single(each => each.StartsWith($"| `{setting.Key}` |", StringComparison.Ordinal));
-            row.ShouldContain($"`{setting.Variable}`");
-            if (setting is NumberSetting number && setting.Key != "nodeId")
+            string[] titles = ["key and variable", "meaning", "default (range)"];
+            int columns = section.Any(setting => ValuesOf(setting).Length > 0) ? 3 : 2;
+            ShouldHaveTable("configuration.md", section.Key, titles[..columns], section.Select(setting =>
+                new[] { $"`{setting.Key}`<br>`{setting.Variable}`", ByHand, ValuesOf(setting) }[..columns]));
+        }
+
+        ShouldHaveTable(
+            "configuration.md", "members", ["key", "meaning"],
+            MembersReader.Keys.Select(key => new[] { $"`members[].{key}`", ByHand }));
+
+        static string ValuesOf(Setting setting) =>
+            setting is NumberSetting { Key: not "nodeId" } number ? $"{DefaultOf(number)} ({number.Min}–{number.Max})" : "";
+    }
+
+    [Fact]
+    public void The_table_of_queue_settings_is_generated()
+    {
+        ShouldHaveTable(
+            "queues.md", "settings", ["field", "meaning", "default (values)"],
+            SettingTable.Rows.Where(row => SettingValues.Names.Contains(row.Name))
+                .Select(row => new[] { $"`{row.Name}`", row.Help, $"{TextOf(row, QueueSettings.Default)}{ValuesOf(row)}" }));
+
+        static string ValuesOf(SettingRow row) =>
+            row.IsFlag ? ""
+            : row.Words.IsEmpty ? $" ({row.Range.Min}–{row.Range.Max}{(row.Range.MayBeNull ? ", null" : "")})"
+            : $" ({string.Join(", ", row.Words.Select(word => $"`{word}`"))})";
+    }
+
+    [Fact]
+    public void The_table_of_queue_arguments_is_generated()
+    {
+        QueueType[] types = [QueueType.Classic, QueueType.Quorum];
+        ShouldHaveTable(
+            "queues.md", "arguments", ["argument", "setting", "default: classic / quorum", "against a policy, this wins"],
+            SettingTable.Rows.Where(row => !row.Keys.IsEmpty).Select(row => new[]
             {
-                row.ShouldContain($" {number.Max}");
-                row.ShouldEndWith($"| {DefaultOf(number)} |");
-                (row.Contains($"| {number.Min} to", StringComparison.Ordinal) || row.Contains("| `", StringComparison.Ordinal))
-                    .ShouldBeTrue(row);
-            }
-        }
-    }
-
-    [Fact]
-    public void Every_setting_of_a_queue_is_documented_with_range_and_default()
-    {
-        string[] page = Page("queues.md");
-        foreach (QueueSetting setting
-            in Enum.GetValues<QueueSetting>().Where(each => SettingValues.Names.Contains(SettingText.NameOf(each))))
-        {
-            string row = page.First(line => line.StartsWith($"| `{SettingText.NameOf(setting)}` |", StringComparison.Ordinal));
-            ValueRange range = QueueSettings.RangeOf(setting);
-            string values =
-                SettingTable.Of(setting).Words is [_, ..] words ? string.Join(", ", words.Select(word => $"`{word}`"))
-                : SettingTable.Of(setting).IsFlag ? "true or false"
-                : $"{range.Min} to {range.Max}{(range.MayBeNull ? ", or null" : "")}";
-            row.ShouldEndWith($"| {values} | {SettingText.ValueOf(setting, QueueSettings.Default[setting] ?? -1)} |");
-        }
-    }
-
-    [Fact]
-    public void Every_argument_and_policy_key_is_documented_with_the_defaults_of_the_types()
-    {
-        string[] page = Page("queues.md");
-        foreach (SettingRow row in SettingTable.Rows.Where(row => !row.Keys.IsEmpty))
-        {
-            string keys = string.Join(", ", row.Keys.Select(key => $"`{key.Argument}`{NotesOf(key)}"));
-            string both = !row.Keys.Any(key => key.Use.HasFlag(KeyUse.PolicyKey)) ? "no policy key" : row.Merge switch
-            {
-                SettingMerge.Queue => "the argument",
-                SettingMerge.PolicyInQuorumQueue => "classic: the argument; quorum: the policy",
-                _ => "the lower",
-            };
-            string defaults = $"{DefaultOf(QueueType.Classic)} | {DefaultOf(QueueType.Quorum)}";
-            page.ShouldContain($"| {keys} | `{row.Name}` | {defaults} | {both} |");
-
-            string DefaultOf(QueueType type) =>
-                SettingText.ValueOf(row.Setting, row.Get(EffectiveSettings.DefaultsOf(type)) ?? -1);
-        }
-
-        SettingTable.KeysWithoutEffect.Where(key => key.Use != KeyUse.Removed)
-            .ShouldAllBe(key => page.Any(line => line.Contains($"`{key.Name}`", StringComparison.Ordinal)));
+                string.Join(", ", row.Keys.Select(key => $"`{key.Argument}`{NotesOf(key)}")), $"`{row.Name}`",
+                string.Join(" / ", types.Select(type => TextOf(row, EffectiveSettings.DefaultsOf(type))).Distinct()),
+                WinnerOf(row),
+            }));
 
         static string NotesOf(RabbitKey key) => key.Use.HasFlag(KeyUse.Extension) ? " (RaftMQ)"
             : key.Types.HasFlag(Targets.Queues) ? "" : $" ({$"{key.Types}".ToLowerInvariant()})";
+
+        static string WinnerOf(SettingRow row) =>
+            !row.Keys.Any(key => key.Use.HasFlag(KeyUse.PolicyKey)) ? "no policy key" : row.Merge switch
+            {
+                SettingMerge.Queue => "argument",
+                SettingMerge.PolicyInQuorumQueue => "classic: argument; quorum: policy",
+                _ => "lower",
+            };
+    }
+
+    [Fact]
+    public void Every_key_without_effect_is_documented()
+    {
+        string[] page = Read("queues.md");
+
+        SettingTable.KeysWithoutEffect.Where(key => key.Use != KeyUse.Removed)
+            .ShouldAllBe(key => page.Any(line => line.Contains($"`{key.Name}`", StringComparison.Ordinal)));
     }
 
     [Fact]
     public void The_documented_example_is_a_valid_configuration()
     {
-        string page = string.Join('\n', Page("configuration.md"));
+        string page = string.Join('\n', Read("configuration.md"));
         string example = page.Split("```json\n")[1].Split("```")[0];
         using var file = new ConfigurationFile(example);
 
         file.Load().Configuration.Members.Count.ShouldBe(3);
     }
 
+    /// <summary>A comment in the row of each limit has its name in the code.</summary>
     [Fact]
     public void The_limits_of_the_client_port_are_documented()
     {
-        string page = string.Join('\n', Page("limits.md"));
+        string page = string.Join('\n', Read("limits.md"));
 
         foreach (string limit in typeof(HttpLimits).GetFields().Where(field => field.IsPublic).Select(field => field.Name))
         {
-            page.ShouldContain($"`HttpLimits.{limit}`");
+            page.ShouldContain($"<!--HttpLimits.{limit}-->");
         }
 
         foreach (string limit
             in typeof(HttpOptions).GetProperties().Select(property => property.Name).Except(["EqualityContract"]))
         {
-            page.ShouldContain($"`HttpOptions.{limit}`");
+            page.ShouldContain($"<!--HttpOptions.{limit}-->");
         }
     }
 
     [Fact]
     public void The_documented_limits_name_their_configuration_keys()
     {
-        string page = string.Join('\n', Page("limits.md"));
+        string page = string.Join('\n', Read("limits.md"));
 
         foreach (Setting setting
             in Settings.All.Where(
@@ -181,27 +217,11 @@ public sealed partial class ReferencePageTests
         return ofMemory?.Invoke(2L << 30) ?? here;
     }
 
-    private static string[] Page(string name) => File.ReadAllLines(Path.Combine(Root(), "docs", "reference", name));
+    private static string TextOf(SettingRow row, QueueSettings settings) =>
+        SettingText.ValueOf(row.Setting, row.Get(settings) ?? -1);
 
-    internal static string Root()
-    {
-        DirectoryInfo folder = new(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(folder.FullName, "RaftMQ.slnx")))
-        {
-            folder = folder.Parent.ShouldNotBeNull("the tests run inside the repository");
-        }
-
-        return folder.FullName;
-    }
+    private static string FirstSentence(string text) => text.ReplaceLineEndings(" ").Split(". ")[0].TrimEnd('.');
 
     [GeneratedRegex("^[a-z]+(-[a-z]+)*$")]
     private static partial Regex Kebab();
-
-    [GeneratedRegex(@"^\| \d+ \|")]
-    private static partial Regex ExitCodeRow();
-
-    [GeneratedRegex(
-        @"^\| `((?:nodeId|dataFolder|join|clientListen|peerListen|amqpListen|managementListen|allowInsecure"
-        + @"|plainClientListen|plainAmqpListen|container|statusSocket|members|members\[\]\.\w+|\w+\.\w+))` \|")]
-    private static partial Regex KeyRow();
 }
