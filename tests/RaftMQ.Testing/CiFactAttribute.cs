@@ -3,7 +3,7 @@ using Xunit.v3;
 
 namespace RaftMQ.Testing;
 
-/// <summary>A long test that CI runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> skips the test.</summary>
+/// <summary>A long test that CI runs, with <c>scripts/long-tests --ci</c>. <c>dotnet test</c> does not run it.</summary>
 public sealed class CiFactAttribute : FactAttribute, ITraitAttribute
 {
     internal static readonly KeyValuePair<string, string>[] Traits = [new("Category", "CI")];

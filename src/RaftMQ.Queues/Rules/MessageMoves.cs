@@ -256,7 +256,9 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.TargetGone:
                 Drop(queue, position, message);
                 break;
-            case null when isDiscarded:
+
+            // A native queue has this strategy by default. Another queue has asked for it, with x-park-dead-letters.
+            case null when isDiscarded && (queue.IsNative || strategy != DeadLetterStrategy.Park):
                 Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
                 break;
             case null when message.Reason == DeathReason.Expired:

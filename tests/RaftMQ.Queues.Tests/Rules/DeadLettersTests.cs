@@ -101,6 +101,19 @@ public sealed class DeadLettersTests
         _engine.Receive("work").ShouldHaveSingleItem();
     }
 
+    [Theory]
+    [InlineData(DeadLetterStrategy.AtMostOnce, 0)]
+    [InlineData(DeadLetterStrategy.Park, 1)]
+    public void A_classic_queue_parks_a_discarded_message_if_it_was_asked_to(DeadLetterStrategy strategy, int parked)
+    {
+        _engine.Declare("work", EffectiveSettings.DefaultsOf(QueueType.Classic) with { DeadLetterStrategy = strategy });
+        _engine.Publish("work", "1");
+
+        _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Discard);
+
+        _engine.Queue("work").Parked.ShouldBe(parked);
+    }
+
     [Fact]
     public void The_routing_key_is_kept_if_the_target_has_none()
     {

@@ -47,7 +47,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
         }
-        else if (isDiscarded)
+        else if (isDiscarded
+            && queue.Settings is { Type: QueueType.Native } or { DeadLetterStrategy: not DeadLetterStrategy.Park })
         {
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };

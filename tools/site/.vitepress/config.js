@@ -68,6 +68,7 @@ export default defineConfig({
     ignoreDeadLinks: 'localhostLinks',
     markdown: {
         anchor: { slugify: slug },
+        languageAlias: { haproxy: 'ini', hex: 'ini' },
         attrs: { disable: true },
         config(markdown) {
             markdown.core.ruler.push('resolve-links', resolveLinks);
