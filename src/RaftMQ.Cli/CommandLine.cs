@@ -37,6 +37,7 @@ internal static class CommandLine
         root.Add(DevCommand.Build());
         root.Add(ServeCommand.Build());
         root.Add(SecureCommand.Build());
+        root.Add(InstallCommand.Build());
         root.Add(ClassroomCommand.Build());
         root.Add(ClusterCommand.Build());
         root.Add(TopCommand.Build());

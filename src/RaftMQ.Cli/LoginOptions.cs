@@ -75,15 +75,17 @@ internal sealed class LoginOptions
             Authorization = firstUser is null ? login
                 : ClientCredentials.Basic(firstUser, ClientVariables.Read("RABBITMQ_DEFAULT_PASS") ?? Guest),
             AssumedUser = firstUser,
+            ConnectTimeout = ClientVariables.ReadConnectTimeout(),
         };
     }
 
     /// <summary>
-    /// Returns the user that the node of this container creates at its first start; null outside the image. With <c>--url</c> it
-    /// is null, too, because the password must not go to another node.
+    /// Returns the user that the node of this container creates at its first start; null outside the image. With <c>--url</c> or
+    /// its variable it is null, too, because the password must not go to another node.
     /// </summary>
     private static string? FirstUserOfContainer(ParseResult arguments) =>
         ClientVariables.Read("RAFTMQ_CONTAINER") == "true" && arguments.GetResult("--url") is OptionResult { Implicit: true }
+            && ClientVariables.Read(ClientVariables.Url) is null
             ? ClientVariables.Read("RABBITMQ_DEFAULT_USER") ?? Guest
             : null;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftMQ.Broker;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Logging;
@@ -95,18 +96,18 @@ internal static class SharedOptions
     /// <summary><c>--url URL</c></summary>
     public static Option<Uri> Url() => new("--url")
     {
-        Description = "Client address of any node of the cluster.",
+        Description = $"Client address of any node of the cluster (or {ClientVariables.Url}).",
         HelpName = "URL",
-        DefaultValueFactory = _ => new Uri(DefaultUrl),
+        DefaultValueFactory = _ => UrlWithoutOption(),
         CustomParser = result => UrlOf(result.Tokens[0].Value, result),
     };
 
     /// <summary><c>--url URL</c>, which may be repeated.</summary>
     public static Option<Uri[]> Urls() => new("--url")
     {
-        Description = "Client address of any node. Repeat it to name nodes that are asked if the first one fails.",
+        Description = $"Client address of any node (or {ClientVariables.Url}). Repeat it to name nodes for a fail-over.",
         HelpName = "URL",
-        DefaultValueFactory = _ => [new Uri(DefaultUrl)],
+        DefaultValueFactory = _ => [UrlWithoutOption()],
         CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
     };
 
@@ -149,6 +150,18 @@ internal static class SharedOptions
         catch (FormatException wrong)
         {
             throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
+        }
+    }
+
+    private static Uri UrlWithoutOption()
+    {
+        try
+        {
+            return Settings.Url(ClientVariables.Read(ClientVariables.Url) ?? DefaultUrl);
+        }
+        catch (FormatException wrong)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, $"{ClientVariables.Url}: {wrong.Message}");
         }
     }
 

@@ -6,11 +6,6 @@ namespace RaftMQ.Client;
 // The overview and the connections of all nodes.
 public sealed partial class ApiClient
 {
-    /// <summary>
-    /// The request for the overview. Its timeout is short, because a node responds within a second even if other nodes hang.
-    /// </summary>
-    private static readonly ApiRequest OverviewRequest = new(HttpMethod.Get, "overview") { Timeout = TimeSpan.FromSeconds(5) };
-
     /// <summary>The index of the node that has sent the last overview.</summary>
     private int _overviewNode;
 
@@ -22,7 +17,8 @@ public sealed partial class ApiClient
         for (int tried = 0; tried < nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % nodes.Count)
         {
             Uri node = nodes[_overviewNode];
-            ApiReply reply = await SendOnceAsync(node, OverviewRequest, cancellation);
+            TimeSpan timeout = TimeoutOf(isLastChance: _responded.Count == 0 && tried == nodes.Count - 1);
+            ApiReply reply = await SendOnceAsync(node, new(HttpMethod.Get, "overview") { Timeout = timeout }, cancellation);
             if (reply.Kind is ReplyKind.Done or ReplyKind.Refused)
             {
                 return ApiJson.TryRead(reply.Required(), OverviewJson.Default.Overview) ?? throw new CommandFailedException(
@@ -30,7 +26,7 @@ public sealed partial class ApiClient
             }
 
             problem = reply.HasTimedOut
-                ? $"{node.Authority} does not respond within {OverviewRequest.Timeout.TotalSeconds} s; name more nodes with --url"
+                ? $"{node.Authority} does not respond within {timeout.TotalSeconds} s; name more nodes with --url"
                 : WithAdvice(reply, node).Problem;
         }
 

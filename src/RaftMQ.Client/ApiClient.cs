@@ -34,6 +34,9 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     /// <summary>The advice that is added to the error message if no node responds.</summary>
     public string Advice { get; init; } = "name another node with --url";
 
+    /// <summary>How long a silent node is awaited if the command can go on without that node.</summary>
+    internal TimeSpan SkipTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// Requires that the connection is safe for a new password or token: it uses TLS or loopback, or the user has allowed clear
     /// text.
@@ -95,9 +98,12 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
                 ? NoResponse(node, wasSent: true, $"no response within {request.Timeout.TotalSeconds} s")
                     with
                 { HasTimedOut = true }
-                : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(node));
+                : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(credentials));
         }
     }
+
+    /// <summary>The timeout of a request to which a healthy node responds at once.</summary>
+    internal TimeSpan TimeoutOf(bool isLastChance) => isLastChance ? credentials.FirstResponseTimeout : SkipTimeout;
 
     /// <summary>Returns the scheme, host and port of a node, for example <c>http://10.0.0.1:8080</c>.</summary>
     internal static string AuthorityOf(Uri node) => node.GetLeftPart(UriPartial.Authority);

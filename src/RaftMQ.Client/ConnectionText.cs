@@ -8,8 +8,8 @@ public static class ConnectionText
     private const string Question = "is it the address for clients?";
 
     /// <summary>Returns the error text for a connect timeout.</summary>
-    public static string TimeoutOf(Uri url) =>
-        $"it accepts no connection within {ClientCredentials.ConnectTimeoutOf(url).TotalSeconds} s";
+    public static string TimeoutOf(ClientCredentials credentials) =>
+        $"it accepts no connection within {credentials.ConnectTimeout.TotalSeconds} s";
 
     /// <summary>Returns the reason why a request has failed, with advice on what the user can check.</summary>
     public static string Of(HttpRequestException failure, Uri url, ClientCredentials credentials)

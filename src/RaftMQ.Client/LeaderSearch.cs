@@ -30,14 +30,13 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     /// </summary>
     public const int MaxResponseBytes = 1024 * 1024;
 
-    private static readonly ApiRequest ReportRequest = new(HttpMethod.Get, "cluster")
-    {
-        Timeout = TimeSpan.FromSeconds(5),
-        MaxResponseBytes = MaxResponseBytes,
-    };
+    private static readonly ApiRequest ReportRequest = new(HttpMethod.Get, "cluster") { MaxResponseBytes = MaxResponseBytes };
 
     private readonly Uri _first = RootOf(nodes[0]);
     private readonly HashSet<Uri> _otherClusters = [];
+
+    /// <summary>The nodes whose last request has timed out.</summary>
+    private readonly HashSet<Uri> _silent = [];
 
     /// <summary>
     /// The nodes that refused the login after another node had accepted the same login. These nodes are not tried again, because
@@ -77,7 +76,10 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
             string who = url == follower?.Leader ? $"says that node {follower.Report.Leader} leads, which"
                 : "does not lead, and another";
             Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not respond at {AuthorityOf(url)}";
-            FoundNode? found = await TryAsync(url, failures, cancellation);
+
+            // A leader that is still named after a timeout is probably slow, because the others would replace a failed leader.
+            bool isLastChance = follower is null ? next.All(tried.Contains) : url == follower.Leader && _silent.Contains(url);
+            FoundNode? found = await TryAsync(url, api.TimeoutOf(isLastChance), failures, cancellation);
             Awaited = null;
             if (found is null)
             {
@@ -106,11 +108,14 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     /// Reads the report of a node and remembers its members. After a failure, adds the reason to <paramref name="failures"/> and
     /// returns null.
     /// </summary>
-    private async Task<FoundNode?> TryAsync(Uri url, Dictionary<Uri, string> failures, CancellationToken cancellation)
+    private async Task<FoundNode?> TryAsync(
+        Uri url, TimeSpan timeout, Dictionary<Uri, string> failures, CancellationToken cancellation)
     {
+        ApiReply reply = await api.SendOnceAsync(url, ReportRequest with { Timeout = timeout }, cancellation);
+        _ = reply.HasTimedOut ? _silent.Add(url) : _silent.Remove(url);
         try
         {
-            (ClusterReport cluster, Uri[] members) = Read(await api.SendOnceAsync(url, ReportRequest, cancellation), url);
+            (ClusterReport cluster, Uri[] members) = Read(reply, url);
             _isLoggedIn = true;
             RequireSameCluster(cluster, url);
             _known = members;

@@ -10,6 +10,16 @@ public sealed class CommandLoginTests
     private const string NoHosts = """{"vhosts":[]}""";
     private const string Token = "RAFTMQ_TOKEN=rmq_secret";
 
+    [Fact]
+    public async Task The_address_may_come_from_a_variable_and_then_gets_no_default_login_of_a_container()
+    {
+        using var node = new FakeApi();
+
+        await Shell.RunWithAsync([$"RAFTMQ_URL={node.Url}", "RAFTMQ_CONTAINER=true"], "queue", "list");
+
+        node.Logins.ShouldHaveSingleItem().ShouldBeNull();
+    }
+
     [Theory]
     [InlineData("", "", null)]
     [InlineData("RAFTMQ_CONTAINER=true RABBITMQ_DEFAULT_USER=anna RABBITMQ_DEFAULT_PASS=secret", "", null)]

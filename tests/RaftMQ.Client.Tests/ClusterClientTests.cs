@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Cli.Cluster;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Requests;
@@ -196,18 +197,35 @@ public sealed class ClusterClientTests : IAsyncLifetime
     /// not even accept them.
     /// </summary>
     [Theory]
-    [InlineData(false, "the request to URL has failed: no response within 5 s; name another")]
+    [InlineData(false, "the request to URL has failed: no response within 4 s; name another")]
     [InlineData(true, "cannot connect to URL: it accepts no connection within 2 s; name another")]
-    public async Task A_silent_node_is_skipped_after_the_request_timeout(bool isFull, string words)
+    public async Task A_silent_node_ends_the_command_only_after_the_long_timeout(bool isFull, string words)
     {
         using Socket silent = ListenInSilence();
         using var callers = new Callers(silent, isFull ? 8 : 0);
-        using ClusterCall cluster = ClientOf(silent);
+        using var cluster = new ClusterCall(
+            [new Uri($"http://{silent.LocalEndPoint}")], "name another", _heard.Add,
+            new ClientCredentials { ConnectTimeout = TimeSpan.FromSeconds(2) });
+        cluster.Api.SkipTimeout = TimeSpan.FromMilliseconds(50);
 
         CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
             () => cluster.Api.GetClusterAsync(Cancelled));
 
         failure.Message.ShouldBe(words.Replace("URL", $"http://{silent.LocalEndPoint}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_silent_leader_is_skipped_once_and_awaited_if_a_follower_still_names_it()
+    {
+        using Socket silent = ListenInSilence();
+        Say(_one, node: 1, leader: 2, addressOfTwo: silent.LocalEndPoint!.ToString());
+        using ClusterCall cluster = ClientOf(_one);
+        cluster.Api.SkipTimeout = TimeSpan.FromSeconds(1);
+
+        (await cluster.Api.FindLeaderAsync(Cancelled)).Unreached.ShouldNotBeNull().ShouldContain("no response within 1 s");
+
+        (await Should.ThrowAsync<CommandFailedException>(() => cluster.Api.GetClusterAsync(new Deadline(2), Cancelled)))
+            .Message.ShouldEndWith("within 2 s; nothing was requested");
     }
 
     [Fact]

@@ -54,6 +54,7 @@ public sealed class TlsClusterTests
         await CopyToAllAsync(cluster);
         await RenewAllAsync(cluster);
         (await CurlAsync(cluster, old)).ShouldBe("200");
+        await cluster.Certificates.RunAsync("client", "admin");
         await cluster.Certificates.RunAsync("authority", "remove-old");
         await CopyToAllAsync(cluster);
         (await CurlAsync(cluster, old)).ShouldBe("000");

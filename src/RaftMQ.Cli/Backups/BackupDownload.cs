@@ -16,9 +16,6 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private const int PieceBytes = 256 * 1024;
     private const int MaxResponseCharacters = 500;
 
-    /// <summary>The timeout of the first request, to which a healthy node responds at once.</summary>
-    private static readonly TimeSpan FirstResponseTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>
     /// The timeout for the next piece of the backup. The node may pause, for example while it takes a snapshot. The node's own
     /// timeout is shorter, so the node can still report the reason.
@@ -37,7 +34,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     {
         // Send a quick request with a short timeout first, to detect a node that hangs. The backup itself may take longer to
         // begin.
-        (await WithTimeoutAsync(FirstResponseTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
+        (await WithTimeoutAsync(credentials.FirstResponseTimeout, token => GetAsync("/v1/node", token), cancellation)).Dispose();
         using HttpResponseMessage response = await WithTimeoutAsync(
             ChunkTimeout, token => GetAsync("/v1/backup", token), cancellation);
         if (response.StatusCode != HttpStatusCode.OK)
@@ -110,7 +107,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
         {
             throw limit.IsCancellationRequested
                 ? Refused($"has sent nothing for {timeout.TotalSeconds} s; name another node with --url")
-                : Unreachable($"{ConnectionText.TimeoutOf(node)}; name another node with --url");
+                : Unreachable($"{ConnectionText.TimeoutOf(credentials)}; name another node with --url");
         }
         catch (HttpRequestException failure)
         {

@@ -65,6 +65,7 @@ internal sealed class BrokerAddress
     {
         Authorization = ClientCredentials.Basic(User, Password),
         Authorities = Authorities,
+        ConnectTimeout = ClientVariables.ReadConnectTimeout(),
 
         // Parse has checked the given URLs, and a guessed URL has the same host and the same use of TLS.
         AllowsInsecure = true,

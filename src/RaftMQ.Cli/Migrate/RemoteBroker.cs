@@ -24,7 +24,6 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     private const uint MaxBodyBytes = 512 * 1024 * 1024;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReconnectInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, HttpClient> _httpByScheme = [];
@@ -191,7 +190,8 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
 
     private async Task TryAsync(Uri url, string? virtualHost, CancellationToken cancellation)
     {
-        if (await GetAsync(url, "api/overview", cancellation, ConnectTimeout) is not JsonObject overview
+        TimeSpan timeout = address.ToCredentials().FirstResponseTimeout;
+        if (await GetAsync(url, "api/overview", cancellation, timeout) is not JsonObject overview
             || overview["cluster_name"] is null)
         {
             throw Failed($"{url} has no management API");
@@ -373,7 +373,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             ClientProvidedName = "raftmq migrate",
             AutomaticRecoveryEnabled = false,
             MaxInboundMessageBodySize = MaxBodyBytes,
-            RequestedConnectionTimeout = ConnectTimeout,
+            RequestedConnectionTimeout = address.ToCredentials().ConnectTimeout,
             RequestedHeartbeat = TimeSpan.FromSeconds(10),
             Ssl = new SslOption(url.IdnHost, enabled: BrokerAddress.UsesTls(url)) { CertificateValidationCallback = IsTrusted },
         };

@@ -8,7 +8,7 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>
-/// <c>raftmq secure init</c>: creates an authority, the certificates of the nodes, and the password of the first administrator.
+/// <c>raftmq secure init</c>: creates an authority, the folders of the nodes, and the logins of the first administrator.
 /// The folder gets its name only when it is complete.
 /// </summary>
 internal static class InitCommand
@@ -38,7 +38,7 @@ internal static class InitCommand
             HelpName = "FILE",
         };
         var command = new CommandWithExample(
-            "init", "Create an authority, a certificate for each node, and the password of admin.",
+            "init", "Create an authority, a folder for each node, and the password and certificate of admin.",
             "raftmq secure init mq1.example.com,10.0.0.11 mq2.example.com,10.0.0.12 mq3.example.com,10.0.0.13")
         {
             nodes, secrets, days, passwordFile, json,
@@ -97,6 +97,14 @@ internal static class InitCommand
                 SecretFiles.Write(secrets.NodeFolder(hosts[0]), (TlsFiles.AdminHashFile, hash + "\n"));
             }
 
+            SecretsFolder.WriteCertificate(
+                secrets.ClientFolder(ClusterFiles.Admin), authority.IssueClient(ClusterFiles.Admin, days), authority);
+            string[] addresses = [.. nodes.Select(hosts => hosts[0])];
+            if (ClusterFiles.CanConfigure(addresses))
+            {
+                ClusterFiles.Create(secrets, new SecretsFolder(path), addresses);
+            }
+
             Directory.Move(unfinished, path);
             return password;
         }
@@ -132,9 +140,12 @@ internal static class InitCommand
     {
         string[] folders = [.. nodes.Select(hosts => secrets.NodeFolder(hosts[0]))];
         string authority = Path.Combine(secrets.AuthorityFolder, TlsFiles.AuthoritiesFile);
+        string variables = Path.Combine(secrets.Root, ClusterFiles.AdminVariables);
+        (string start, string login) = File.Exists(variables) ? ("sudo raftmq install --move DIR", $". {variables}")
+            : ("raftmq serve --config FILE --tls-folder DIR", $"--certificate {secrets.ClientFolder(ClusterFiles.Admin)}");
         var json = new JsonObject
         {
-            ["user"] = "admin",
+            ["user"] = ClusterFiles.Admin,
             [passwordFile is null ? "password" : "passwordFile"] = passwordFile ?? password,
             ["authority"] = authority,
             ["nodes"] = new JsonArray([.. folders.Select(folder => JsonValue.Create(folder))]),
@@ -143,9 +154,10 @@ internal static class InitCommand
             The password of the user admin is {(passwordFile is null ? $"shown only now: {password}" : $"in {passwordFile}")}
 
             1. Copy each of these folders to its node: {string.Join(", ", folders)}
-            2. Start each node with its folder: raftmq serve --config FILE --tls-folder DIR
-            3. Give {authority} to the clients. They connect with https:// and amqps://.
-            4. Keep {secrets.AuthorityFolder} in a safe place, not on a node. You need it to renew certificates.
+            2. Start each node with its folder: {start}
+            3. Let your commands log in as admin: {login}
+            4. Give {authority} to the clients. They connect with https:// and amqps://.
+            5. Keep {secrets.Root} in a safe place, not on a node. You need it to add nodes and to renew certificates.
             """);
     }
 }

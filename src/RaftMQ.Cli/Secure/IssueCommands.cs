@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Secure;
@@ -14,7 +15,7 @@ internal static class IssueCommands
 
     public static Command BuildNode() => Build(
         new CommandWithExample(
-            "node", "Create or renew the certificate of a node. A renewed one keeps its names.",
+            "node", "Create the folder of a new node, or renew the certificate of a node. A renewed one keeps its names.",
             "raftmq secure node mq4.example.com,10.0.0.14"),
         new Argument<string>("NODE") { Description = SecureCommand.NodeHelp },
         IssueNode);
@@ -46,10 +47,14 @@ internal static class IssueCommands
         CertificateAuthority authority = ValidAuthorityOf(secrets);
         IEnumerable<string> earlier = SecretsFolder.CertificateIn(folder) is { } old ? CertificateAuthority.HostsOf(old) : [];
         X509Certificate2 certificate = authority.IssueNode(hosts.Concat(earlier), days);
+        MemberAddresses? added = ClusterFiles.Add(secrets, hosts[0]);
         SecretsFolder.WriteCertificate(folder, certificate, authority);
+        ClusterFiles.Update(secrets);
         Console.Out.WriteLine(
             $"{folder}: {ValidUntil(certificate)} for {string.Join(", ", CertificateAuthority.HostsOf(certificate))}; "
-            + "copy its files to the node, which needs no restart");
+            + (added is null ? "copy its files to the node, which needs no restart"
+                : $"install it on the new machine, then: raftmq cluster add {added.Id} --client {added.Client} "
+                    + $"--peer {added.Peer} (or replace OLD {added.Id})"));
     }
 
     private static void IssueClient(SecretsFolder secrets, string user, int days)

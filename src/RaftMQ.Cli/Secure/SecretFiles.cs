@@ -54,7 +54,7 @@ internal static class SecretFiles
         }
 
         using var file = new FileStream(path, options);
-        file.Write(Encoding.ASCII.GetBytes(text));
+        file.Write(Encoding.UTF8.GetBytes(text));
         file.Flush(flushToDisk: true);
     }
 }

@@ -14,6 +14,8 @@ internal sealed class SecretsFolder(string path)
 
     private const string AuthorityKeyFile = "ca.key";
 
+    public string Root => path;
+
     public string AuthorityFolder => Path.Combine(path, Authority);
 
     /// <summary>The folders of all nodes and users.</summary>

@@ -15,14 +15,14 @@ internal static class SecureCommand
 
     /// <summary>The description of an argument that names a node.</summary>
     public const string NodeHelp =
-        "The host names and addresses under which clients reach a node, separated by commas. The first one names its folder.";
+        "The host names and addresses of a node, separated by commas. The first one is its address, and names its folder.";
 
     private const int MaxHosts = 64;
     private const int MaxHostLength = 253;
 
-    public static Command Build() => new("secure", "Create and renew the certificates of a cluster.")
+    public static Command Build() => new("secure", "Create and renew the certificates and node folders of a cluster.")
     {
-        InitCommand.Build(), IssueCommands.BuildNode(), IssueCommands.BuildClient(), AuthorityCommand.Build(),
+        InitCommand.Build(), IssueCommands.BuildNode(), BuildRemove(), IssueCommands.BuildClient(), AuthorityCommand.Build(),
     };
 
     /// <summary><c>--secrets DIR</c></summary>
@@ -69,6 +69,22 @@ internal static class SecureCommand
                 failure is IOException ? ExitCode.DiskFailed : ExitCode.Configuration,
                 $"{secrets} cannot be written: {failure.Message.TrimEnd('.')}; correct that, or name another folder (--secrets)");
         }
+    }
+
+    private static CommandWithExample BuildRemove()
+    {
+        Option<string> secrets = Secrets();
+        var node = new Argument<string>("NODE") { Description = "The first name of the node." };
+        var command = new CommandWithExample(
+            "remove", "Delete the folder of a node, and remove the node from the other files. The cluster does not change.",
+            "raftmq secure remove 10.0.0.13") { node, secrets };
+        command.SetAction(arguments => Run(arguments.GetRequiredValue(secrets), () =>
+        {
+            var folder = new SecretsFolder(arguments.GetRequiredValue(secrets));
+            long id = ClusterFiles.Remove(folder, HostsOf(arguments.GetRequiredValue(node))[0]);
+            Console.Out.WriteLine($"node {id} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
+        }));
+        return command;
     }
 
     // An IP address must be in its usual form. IPAddress.TryParse alone also reads "1" as 0.0.0.1, and "[::1]:80" as ::1.

@@ -27,12 +27,15 @@ public sealed class ClientCredentials
     /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
     public bool AllowsInsecure { get; init; }
 
+    /// <summary>The connect timeout. It includes the TLS handshake, which takes seconds on a busy machine.</summary>
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(20);
+
+    /// <summary>The timeout of a quick request whose failure ends the command. It includes connection and login.</summary>
+    public TimeSpan FirstResponseTimeout => 2 * ConnectTimeout;
+
     /// <summary>The header for a user with a password (RFC 7617).</summary>
     public static AuthenticationHeaderValue Basic(string user, string password) =>
         new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}")));
-
-    /// <summary>The connect timeout, which includes the TLS handshake.</summary>
-    public static TimeSpan ConnectTimeoutOf(Uri url) => TimeSpan.FromSeconds(url.Scheme == Uri.UriSchemeHttps ? 4 : 2);
 
     /// <summary>
     /// Requires that an address is safe for a password or a token: it uses TLS or loopback, or the user has allowed clear text.
@@ -61,7 +64,7 @@ public sealed class ClientCredentials
             AllowAutoRedirect = false,
             UseProxy = false,
             UseCookies = false,
-            ConnectTimeout = ConnectTimeoutOf(url),
+            ConnectTimeout = ConnectTimeout,
         };
         if (url.Scheme == Uri.UriSchemeHttps)
         {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net.Http.Headers;
 using RaftMQ.Contracts;
 
@@ -6,6 +7,12 @@ namespace RaftMQ.Client.Login;
 /// <summary>The environment variables of the commands that talk to a node.</summary>
 public static class ClientVariables
 {
+    /// <summary>The client address of a node.</summary>
+    public const string Url = "RAFTMQ_URL";
+
+    /// <summary>The <see cref="ClientCredentials.ConnectTimeout"/> in seconds.</summary>
+    public const string ConnectTimeout = "RAFTMQ_CONNECT_TIMEOUT";
+
     /// <summary>The name of the user who logs in.</summary>
     public const string User = "RAFTMQ_USER";
 
@@ -37,10 +44,19 @@ public static class ClientVariables
     /// The names of all variables above. A node ignores these variables, and does not report them as unknown settings.
     /// </summary>
     public static IReadOnlyList<string> All { get; } =
-        [User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword, AllowInsecure];
+    [
+        Url, ConnectTimeout, User, Password, Token, Authorities, Certificate, Passphrase, FromPassword, ToPassword, AllowInsecure,
+    ];
 
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
     public static string? Read(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    /// <summary>Returns the connect timeout. Its maximum is below the 60 seconds of a whole request.</summary>
+    /// <exception cref="CommandFailedException">The variable is invalid.</exception>
+    public static TimeSpan ReadConnectTimeout() => Read(ConnectTimeout) is not { } text ? ClientCredentials.None.ConnectTimeout
+        : int.TryParse(text, CultureInfo.InvariantCulture, out int seconds) && seconds is >= 1 and <= 50
+            ? TimeSpan.FromSeconds(seconds)
+            : throw Invalid($"{ConnectTimeout} is 1 to 50 seconds, not \"{text}\"");
 
     /// <summary>Returns the Authorization header for the user or the token in the environment; null if neither is set.</summary>
     /// <exception cref="CommandFailedException">The variables contradict each other, or the password is missing.</exception>

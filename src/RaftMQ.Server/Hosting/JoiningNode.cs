@@ -182,7 +182,7 @@ internal static partial class JoiningNode
         {
             string command =
                 $"raftmq cluster add {self.Node} --client {self.ClientAddress} --peer {self.PeerAddress} --url "
-                + url.GetLeftPart(UriPartial.Authority) + (url.Scheme == Uri.UriSchemeHttps ? " --ca CA_FILE --user admin" : "");
+                + url.GetLeftPart(UriPartial.Authority);
             LogUnknown(logger, report.Cluster!, nodes, command, self.Node);
         }
 

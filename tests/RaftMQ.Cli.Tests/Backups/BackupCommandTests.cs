@@ -71,11 +71,11 @@ public sealed class BackupCommandTests : IDisposable
     [Fact]
     public async Task A_backup_from_a_silent_node_fails_and_names_the_node()
     {
-        (int code, _, string error) = await Shell.RunAsync("backup", "--url", Url, BackupPath);
+        (int code, _, string error) = await Shell.RunWithAsync(["RAFTMQ_CONNECT_TIMEOUT=2"], "backup", "--url", Url, BackupPath);
 
         code.ShouldBe(6);
         error.ShouldBe(
-            $"raftmq: the backup failed: {Url} has sent nothing for 5 s; name another node with --url; nothing was written to "
+            $"raftmq: the backup failed: {Url} has sent nothing for 4 s; name another node with --url; nothing was written to "
             + $"{BackupPath}\n");
         Directory.GetFiles(_folder).ShouldBeEmpty();
     }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker.Security;
 using RaftMQ.Cli.Secure;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 using RaftMQ.Testing.Processes;
 
@@ -51,8 +52,30 @@ public sealed class SecureCommandTests : IDisposable
         (int code, _, string error) = await RunAsync("authority remove-old");
 
         code.ShouldBe(2);
-        error.ShouldContain($"has signed {Path.Combine(Secrets, "clients", "shop")};");
+        error.ShouldContain($"has signed {Path.Combine(Secrets, "clients", "admin")}, {Path.Combine(Secrets, "clients", "shop")};");
         HostsOf("mq1").ShouldBe(["mq1", "*.example.com", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task A_new_node_gets_an_unused_id_and_all_files_name_only_the_nodes_that_are_left()
+    {
+        await RunAsync($"init mq1 fd00::2,mq2 mq3 --password-file {PasswordFile}");
+        ConfigurationOf("mq3").Members.ShouldBe(MembersReader.Parse("1=mq1,2=[fd00::2],3=mq3"));
+
+        await RunAsync("remove mq3");
+        (await RunAsync("node mq4")).Output.ShouldContain("raftmq cluster add 4 --client mq4:8080 --peer mq4:7001");
+        await RunAsync("remove mq1");
+
+        (ServeConfiguration old, ServeConfiguration added) = (ConfigurationOf("fd00__2"), ConfigurationOf("mq4"));
+        old.Members.ShouldBe(MembersReader.Parse("2=[fd00::2],4=mq4"));
+        added.Members.ShouldBe(old.Members);
+        (old.Join, added.Join).ShouldBe((null, new Uri("https://[fd00::2]:8080")));
+        File.ReadAllLines(Path.Combine(Secrets, "admin.env")).ShouldBe(
+        [
+            "export RAFTMQ_URL='https://[fd00::2]:8080'",
+            $"export RAFTMQ_CERTIFICATE='{Secrets}/clients/admin'",
+            $"export RAFTMQ_CA='{Secrets}/authority/ca.crt'",
+        ]);
     }
 
     [Theory]
@@ -76,6 +99,8 @@ public sealed class SecureCommandTests : IDisposable
         error.ShouldContain(problem);
         Directory.GetFileSystemEntries(_root).ShouldBeEmpty();
     }
+
+    private ServeConfiguration ConfigurationOf(string node) => NodeFile.Find(Path.Combine(Secrets, node))!.Configuration;
 
     private IEnumerable<string> HostsOf(string node) =>
         CertificateAuthority.HostsOf(SecretsFolder.CertificateIn(Path.Combine(Secrets, node))!);

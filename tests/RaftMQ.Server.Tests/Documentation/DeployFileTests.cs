@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli;
 using RaftMQ.Cli.Image;
+using RaftMQ.Cli.Secure;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
 using YamlDotNet.Core;
@@ -22,10 +23,11 @@ public sealed class DeployFileTests
         ILookup<string, string> unit = Read("systemd/raftmq.service").Split('\n').Select(line => line.Split('=', 2))
             .ToLookup(parts => parts[0], parts => parts[^1]);
 
-        ServeConfiguration node = Serve(unit["ExecStart"].Single().Split(' ')[1..], Read("systemd/node.json"));
+        string file = NodeFile.TextOf(1, MembersReader.Parse("1=10.0.0.11"), join: null);
+        ServeConfiguration node = Serve(unit["ExecStart"].Single().Split(' ')[1..], file);
 
         node.DataFolder.ShouldBe("/var/lib/" + unit["StateDirectory"].Single());
-        node.TlsFolder.ShouldBe("/etc/raftmq/tls");
+        Path.GetFileName(node.TlsFolder).ShouldBe("tls");
     }
 
     [Theory]

@@ -1,0 +1,125 @@
+using System.Globalization;
+using RaftMQ.Broker;
+using RaftMQ.Client.Login;
+using RaftMQ.Consensus;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Security;
+
+namespace RaftMQ.Cli.Secure;
+
+/// <summary>
+/// Keeps the <c>node.json</c> of all node folders and <c>admin.env</c> consistent (docs/decisions/0054). The file of each node is
+/// the source for that node's id and addresses.
+/// </summary>
+internal static class ClusterFiles
+{
+    public const string Admin = "admin";
+    public const string AdminVariables = "admin.env";
+
+    /// <summary>Holds the highest id so far, so that a new node never gets the id of a removed node.</summary>
+    private const string LastIdFile = "last-node-id";
+
+    /// <summary>Whether the hosts can be the addresses of one cluster. Otherwise they get only certificates.</summary>
+    public static bool CanConfigure(string[] hosts) => hosts.Length <= Membership.MaxVoters && hosts.All(IsAddress);
+
+    /// <summary>Writes the files of a new cluster.</summary>
+    /// <param name="final">The same folder under the name that it gets when it is complete.</param>
+    public static void Create(SecretsFolder secrets, SecretsFolder final, string[] hosts)
+    {
+        MemberAddresses[] members = [.. hosts.Select((host, index) => MemberOf(index + 1, host))];
+        foreach ((string host, MemberAddresses member) in hosts.Zip(members))
+        {
+            SecretFiles.Write(secrets.NodeFolder(host), (NodeFile.Name, NodeFile.TextOf(member.Id, members, join: null)));
+        }
+
+        SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(final, members[0])));
+    }
+
+    /// <summary>Writes the file of a node that joins the cluster.</summary>
+    /// <returns>The new member; null if the node has a file already, or gets only a certificate.</returns>
+    public static MemberAddresses? Add(SecretsFolder secrets, string host)
+    {
+        NodeFile[] nodes = NodesOf(secrets);
+        if (nodes.Length == 0 || !IsAddress(host) || nodes.Any(node => node.Folder == secrets.NodeFolder(host)))
+        {
+            return null;
+        }
+
+        MemberAddresses member = MemberOf(LastId(secrets, nodes) + 1, host);
+        if (Array.Find(nodes, node => node.Configuration.Self.Peer == member.Peer) is { } same)
+        {
+            throw new TlsFolderException($"{host} is the address of the node in {same.Folder}; use the name of that folder");
+        }
+
+        if (nodes.Length >= Membership.MaxVoters)
+        {
+            throw new TlsFolderException(
+                $"a cluster has at most {Membership.MaxVoters} nodes; first remove one with `raftmq secure remove`");
+        }
+
+        SecretFiles.Write(
+            secrets.NodeFolder(host), (NodeFile.Name, NodeFile.TextOf(member.Id, [member], UrlOf(nodes[0].Configuration.Self))));
+        return member;
+    }
+
+    /// <summary>Deletes the folder of a node, and removes the node from the other files.</summary>
+    /// <returns>The id of the node.</returns>
+    public static long Remove(SecretsFolder secrets, string host)
+    {
+        NodeFile[] nodes = NodesOf(secrets);
+        NodeFile removed = Array.Find(nodes, node => node.Folder == secrets.NodeFolder(host))
+            ?? throw new TlsFolderException($"there is no {host}/{NodeFile.Name}; name a node by its folder");
+        if (nodes.Length == 1)
+        {
+            throw new TlsFolderException($"{host} is the last node; first add another one with `raftmq secure node`");
+        }
+
+        SecretFiles.Write(secrets.AuthorityFolder, (LastIdFile, $"{LastId(secrets, nodes)}\n"));
+        Directory.Delete(removed.Folder, recursive: true);
+        Update(secrets);
+        return removed.Configuration.NodeId;
+    }
+
+    /// <summary>Writes all nodes into each file. <c>join</c> and <c>admin.env</c> name the oldest node that is left.</summary>
+    public static void Update(SecretsFolder secrets)
+    {
+        NodeFile[] nodes = NodesOf(secrets);
+        MemberAddresses[] members = [.. nodes.Select(node => node.Configuration.Self)];
+        foreach (NodeFile node in nodes)
+        {
+            Uri? join = node.Configuration.Join is null ? null
+                : members.Where(other => other != node.Configuration.Self).Select(UrlOf).FirstOrDefault();
+            SecretFiles.Write(node.Folder, (NodeFile.Name, node.TextWith(members, join)));
+        }
+
+        if (members is [var oldest, ..])
+        {
+            SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(secrets, oldest)));
+        }
+    }
+
+    private static NodeFile[] NodesOf(SecretsFolder secrets) =>
+        [.. secrets.TlsFolders.Select(NodeFile.Find).OfType<NodeFile>().OrderBy(node => node.Configuration.NodeId)];
+
+    private static long LastId(SecretsFolder secrets, NodeFile[] nodes) =>
+        uint.TryParse(TlsFiles.ReadFile(secrets.AuthorityFolder, LastIdFile) ?? "0", CultureInfo.InvariantCulture, out uint last)
+            ? Math.Max(last, nodes[^1].Configuration.NodeId)
+            : throw new TlsFolderException(
+                $"{SecretsFolder.Authority}/{LastIdFile} holds no number; write the highest id that a node has ever had");
+
+    private static bool IsAddress(string host) => !host.StartsWith('*') && !ServeDefaults.IsWildcard(host);
+
+    private static MemberAddresses MemberOf(long id, string host) =>
+        new(id, new HostPort(host, ListenerKind.Client.ExamplePort), new HostPort(host, ServeDefaults.PeerPort));
+
+    private static Uri UrlOf(MemberAddresses member) => new($"https://{member.Client}");
+
+    private static string VariablesOf(SecretsFolder secrets, MemberAddresses node) => $"""
+        export {ClientVariables.Url}='https://{node.Client}'
+        export {ClientVariables.Certificate}={Quoted(secrets.ClientFolder(Admin))}
+        export {ClientVariables.Authorities}={Quoted(Path.Combine(secrets.AuthorityFolder, TlsFiles.AuthoritiesFile))}
+
+        """;
+
+    private static string Quoted(string path) => $"'{Path.GetFullPath(path).Replace("'", @"'\''", StringComparison.Ordinal)}'";
+}
