@@ -8,6 +8,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name | quote }}
   replicas: {{ .Values.replicas }}
+  # A node's id is the number of its pod, and 0 is not allowed.
   ordinals:
     start: 1
   # A new cluster needs all nodes, so the first one cannot become ready alone.
@@ -25,6 +26,7 @@ spec:
         # A node reads its settings only at its start.
         checksum/settings: {{ include "raftmq.settings" . | sha256sum | quote }}
     spec:
+      # Otherwise Kubernetes sets variables that begin with RAFTMQ_, and the node warns about them.
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
@@ -33,6 +35,7 @@ spec:
         runAsUser: 999
         runAsGroup: 999
         fsGroup: 999
+        # Otherwise Kubernetes opens the data folder to the group at each start.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
