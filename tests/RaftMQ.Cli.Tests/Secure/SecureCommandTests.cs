@@ -52,7 +52,8 @@ public sealed class SecureCommandTests : IDisposable
         (int code, _, string error) = await RunAsync("authority remove-old");
 
         code.ShouldBe(2);
-        error.ShouldContain($"has signed {Path.Combine(Secrets, "clients", "admin")}, {Path.Combine(Secrets, "clients", "shop")};");
+        error.ShouldContain(
+            $"has signed {Path.Combine(Secrets, "clients", "admin")}, {Path.Combine(Secrets, "clients", "shop")};");
         HostsOf("mq1").ShouldBe(["mq1", "*.example.com", "10.0.0.1", "localhost", "127.0.0.1", "::1"], ignoreOrder: true);
     }
 
