@@ -96,6 +96,32 @@ public sealed class SnapshotInstallationTests
         syncs.ShouldBe([0, 0, 0, 1, 1]);
     }
 
+    [Theory]
+    [InlineData(".bodies", (3 * Page.Bytes) + 100)]
+    [InlineData(".snapshot", 500)]
+    public void A_damaged_file_is_never_sent(string kind, int offset)
+    {
+        using var from = new CompactedLog(new SimulatedDisk(7));
+        from.Publish(count: 200, bytes: 300);
+        from.Snapshot();
+        from.Snapshot();
+        from.SaveNewest();
+        byte[][] intact = [.. Pieces(from, 100)];
+        foreach (string name in from.FileNames(kind))
+        {
+            from.Disk.FlipBit(name, offset, 3);
+        }
+
+        int sent = 0;
+        Should.Throw<StorageDamagedException>(() =>
+        {
+            foreach (byte[] piece in Pieces(from, 100))
+            {
+                piece.ShouldBe(intact[sent++]);
+            }
+        }).Message.ShouldContain(kind);
+    }
+
     [Fact]
     public void Any_flipped_bit_is_detected_and_nothing_is_installed()
     {
