@@ -1,126 +1,188 @@
 using System.IO.Compression;
-using System.Net;
-using System.Runtime.CompilerServices;
-using System.Text;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 
 namespace RaftMQ.Cluster.Tests.Formats;
 
 /// <summary>
-/// A node must serve all messages of the data folder of each released format. The folders are stored next to this file and never
-/// change after the release. RAFTMQ_KEEP_FOLDER=format-N.zip creates one in the current format.
+/// A node continues with the data folder and the backups of each release. <c>tests/formats/record.py</c> has filled two virtual
+/// hosts alike: "snapshot" before the last snapshot of the folder, and "tail" after it. Nothing has expired, because the
+/// recording node had a clock in the year 2090.
 /// </summary>
 [Collection("cluster")]
-public sealed class ReleasedFormatTests
+public sealed class ReleasedFormatTests : IDisposable
 {
-    private const string KeepVariable = "RAFTMQ_KEEP_FOLDER";
-    private const int FillerBytes = 900_000;
-    private const int Fillers = 24;
+    private readonly ServeCluster _cluster = new(1, timeouts: new { leaderWaitMs = 10_000, requestMs = 15_000 });
+    private string _host = "";
 
-    /// <summary>Frequent snapshots compact the log and move message bodies to separate files.</summary>
-    private static readonly object FrequentSnapshots = new { snapshotAfterBytes = 1024 * 1024 };
+    public static TheoryData<string> Versions => [.. Releases.With("folder.zip")];
 
-    public static TheoryData<string> Folders() =>
-        [.. Directory.GetFiles(Here(), "*.zip").Select(path => Path.GetFileName(path)!).Order(StringComparer.Ordinal)];
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _cluster.Dispose();
 
     [Theory]
-    [MemberData(nameof(Folders))]
-    public async Task A_node_serves_all_messages_of_a_folder_in_a_released_format(string folder)
+    [MemberData(nameof(Versions))]
+    public async Task A_node_continues_with_the_folder_of_a_release(string version)
     {
-        using var cluster = new ServeCluster(1, wal: FrequentSnapshots);
-        await ZipFile.ExtractToDirectoryAsync(
-            Path.Combine(Here(), folder), cluster.DataOf(1), TestContext.Current.CancellationToken);
+        await ZipFile.ExtractToDirectoryAsync(Releases.PathOf(version, "folder.zip"), _cluster.DataOf(1), Cancelled);
 
-        NodeClient node = await cluster.StartAllAsync();
+        await RequireContentsAsync(version);
 
-        (await node.TopicsAsync()).Body.ShouldBe("""{"success":true,"topics":["orders","bulk","clicks"]}""");
-        string clicks = (await node.SendAsync(HttpMethod.Get, "/v1/queues/clicks", null, null)).Body;
-        clicks.ShouldContain("\"ready\":2,");
-        clicks.ShouldContain("\"dropped\":1,");
-        clicks.ShouldContain("""  "maxMessages":2,"maxBytes":100,"overflow":"drop-oldest",""".Trim());
-        foreach (string message in Orders().Skip(1))
-        {
-            (await node.PopAsync("orders")).Message.ShouldBe(message);
-        }
-
-        (await node.PopAsync("clicks")).Message.ShouldBe("m2");
-        (await node.PopAsync("clicks")).Message.ShouldBe("m3");
-        foreach (string topic in new[] { "bulk", "clicks", "orders" })
-        {
-            (await node.PopAsync(topic)).Status.ShouldBe(HttpStatusCode.NotFound);
-        }
-
-        // The node can write to this folder as well.
-        (await node.PublishAsync("orders", "new")).IsDone.ShouldBeTrue();
-        await cluster.StopAsync(1);
-        cluster.Start(1);
-        (await (await cluster.LeaderAsync()).PopAsync("orders")).Message.ShouldBe("new");
+        await PostAsync("queues/orders/messages", new { body = "new" });
+        _cluster.Kill(1);
+        await _cluster.StartAllAsync();
+        (await ReceiveAsync("orders")).ShouldBe("new");
     }
 
-    [Fact]
-    public async Task A_folder_in_the_current_format_is_kept_on_request()
-    {
-        using var cluster = new ServeCluster(1, wal: FrequentSnapshots);
-        await FillAsync(cluster);
-        string kept = Path.Combine(Directory.CreateTempSubdirectory("raftmq-kept-").FullName, "folder.zip");
-        Keep(cluster.DataOf(1), kept);
-        new FileInfo(kept).Length.ShouldBeLessThan(200_000);
-        if (Environment.GetEnvironmentVariable(KeepVariable) is { } name)
-        {
-            File.Copy(kept, Path.Combine(Here(), name));
-        }
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public Task The_backup_of_a_release_is_restored(string version) => RestoreAsync(version, "plain.backup");
 
-        Directory.Delete(Path.GetDirectoryName(kept)!, recursive: true);
+    [Theory]
+    [MemberData(nameof(Versions))]
+    public async Task The_encrypted_backup_of_a_release_is_restored(string version)
+    {
+        string passphrase = Path.Combine(_cluster.Folder, "passphrase");
+        await File.WriteAllTextAsync(passphrase, "passphrase of the fixture", Cancelled);
+
+        await RestoreAsync(version, "encrypted.backup", "--passphrase-file", passphrase);
     }
 
-    private static async Task FillAsync(ServeCluster cluster)
+    /// <summary>The values of some fields of an object, or of each object of an array. A missing field is "-".</summary>
+    private static string Values(JsonNode? node, string fields) => node is JsonArray list
+        ? string.Join(", ", list.Select(item => Values(item, fields)))
+        : string.Join(' ', fields.Split(' ').Select(field => node![field]?.ToString() ?? "-"));
+
+    private async Task RestoreAsync(string version, string file, params string[] options)
     {
-        NodeClient node = await cluster.StartAllAsync();
-        foreach (string topic in new[] { "orders", "bulk" })
-        {
-            (await node.CreateAsync(topic)).IsDone.ShouldBeTrue();
-        }
+        using RaftMqProcess restore = RaftMqProcess.Start(
+            ["restore", Releases.PathOf(version, file), "--data", _cluster.DataOf(1), .. _cluster.AddressesOf(1), .. options]);
 
-        using var settings = new StringContent(
-            """{"maxMessages":2,"maxBytes":100,"overflow":"drop-oldest"}""", Encoding.UTF8, "application/json");
-        (await node.SendAsync(HttpMethod.Put, "/v1/queues/clicks", settings, null)).IsDone.ShouldBeTrue();
-        foreach (string message in Orders())
-        {
-            (await node.PublishAsync("orders", message, key: $"key-of-{message.Length}")).IsDone.ShouldBeTrue();
-        }
-
-        for (int i = 0; i < Fillers; i++)
-        {
-            (await node.PublishAsync("bulk", new string('x', FillerBytes))).IsDone.ShouldBeTrue();
-            (await node.PopAsync("bulk")).IsDone.ShouldBeTrue();
-        }
-
-        for (int i = 1; i <= 3; i++)
-        {
-            (await node.PublishAsync("clicks", $"m{i}")).IsDone.ShouldBeTrue();
-        }
-
-        // The log is compacted. The waiting messages are in a file of bodies. There are also snapshots and a log that continues
-        // after them.
-        await Eventually.TrueAsync(() => Has(cluster, "*.bodies") && Has(cluster, "*.snapshot"), cluster.Outputs);
-        (await node.PopAsync("orders")).Message.ShouldBe(Orders().First());
-        await cluster.StopAsync(1);
+        (await restore.ExitAsync()).ShouldBe(0, restore.Output);
+        await RequireContentsAsync(version);
     }
 
-    private static bool Has(ServeCluster cluster, string pattern) => Directory.GetFiles(cluster.DataOf(1), pattern).Length > 0;
-
-    private static IEnumerable<string> Orders() =>
-        Enumerable.Range(0, 10).Select(i => $"order {i}: äöü €" + new string('o', i * 100));
-
-    private static void Keep(string folder, string path)
+    private async Task RequireContentsAsync(string version)
     {
-        using ZipArchive archive = ZipFile.Open(path, ZipArchiveMode.Create);
-        foreach (string file
-            in Directory.GetFiles(folder)
-            .Where(file => !file.EndsWith(".spare", StringComparison.Ordinal) && Path.GetFileName(file) != "lock"))
+        JsonNode client = JsonNode.Parse(await File.ReadAllTextAsync(Releases.PathOf(version, "client.json"), Cancelled))!;
+        await _cluster.StartAllAsync();
+        foreach (string host in (string[])["snapshot", "tail"])
         {
-            archive.CreateEntryFromFile(file, Path.GetFileName(file), CompressionLevel.SmallestSize);
+            _host = host;
+            await RequireUserAndLimitAsync();
+            (await LogInAsync("Bearer", (string)client[host]!["token"]!)).ShouldBe(host);
+            await RequireMessagesAsync();
+            await RequireStatesAsync();
+            await RequireGroupsAsync((string)client[host]!["receipt"]!);
+            await RequireStreamAsync();
+            await RequireRoutesAsync();
+            await RequirePoliciesAsync();
         }
+
+        (await LogInAsync("Basic", Convert.ToBase64String("snapshot:password of the fixture"u8))).ShouldBe("snapshot");
     }
 
-    private static string Here([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
+    private async Task<string> LogInAsync(string scheme, string credentials)
+    {
+        using var http = new HttpClient { BaseAddress = _cluster[1].Url };
+        http.DefaultRequestHeaders.Authorization = new(scheme, credentials);
+        return Values(await http.GetFromJsonAsync<JsonNode>("/v1/whoami", Cancelled), "user");
+    }
+
+    private async Task RequireUserAndLimitAsync()
+    {
+        JsonNode user = await SendAsync(HttpMethod.Get, $"users/{_host}");
+        Values(user, "role hasPassword").ShouldBe("monitor true");
+        Values(user["permissions"], "vhost configure write read").ShouldBe($"{_host} ^c ^w ^r");
+        Values(user["topicPermissions"], "vhost exchange write read").ShouldBe($"{_host} events ^tw ^tr");
+        Values((await SendAsync(HttpMethod.Get, $"vhosts/{_host}/limits"))["limits"], "name used limit")
+            .ShouldContain("maxQueues 11 50,");
+    }
+
+    private async Task RequireMessagesAsync()
+    {
+        // Neither message is stored, because the node remembers the deduplication id and the idempotency key.
+        await PostAsync("queues/orders/messages", new { body = "again", deduplicationId = "once" });
+        await PostAsync("queues/orders/messages", new { body = "keyed" }, key: _host);
+
+        Values((await PeekAsync("orders", "ready"))[1]!["headers"], "n").ShouldBe("7");
+        (await ReceiveAsync("orders", "body bodyBase64 contentType"))
+            .ShouldBe("urgent - -, äöü € - text/plain, - AP8= -, keyed - -");
+    }
+
+    private async Task RequireStatesAsync()
+    {
+        Values(await GetAsync("queues/jobs"), "published accepted").ShouldBe("4 1");
+        Values(await PeekAsync("jobs", "parked"), "body").ShouldBe("parked");
+        Values(await PeekAsync("jobs", "delayed"), "body").ShouldBe("delayed");
+        (await ReceiveAsync("jobs", "body failures redelivered")).ShouldBe("failed 1 true");
+
+        Values((await PeekAsync("dead", "ready"))[0]!["deaths"], "queue reason count").ShouldBe("source rejected 1");
+        Values((await GetAsync("queues/source"))["settings"], "deadLetterQueue").ShouldBe("dead");
+        (await ReceiveAsync("dead")).ShouldBe("rejected");
+
+        (await ReceiveAsync("paused")).ShouldBeEmpty();
+        await PostAsync("queues/paused/resume");
+        (await ReceiveAsync("paused")).ShouldBe("waits");
+
+        // An AMQP consumer of the recorded process held this message.
+        Values((await PostAsync("queues/quorum/receive", new { waitMs = 20_000 }))["messages"], "body correlationId redelivered")
+            .ShouldBe("unacknowledged c-1 true");
+    }
+
+    private async Task RequireGroupsAsync(string receipt)
+    {
+        Values(await PeekAsync("groups", "held"), "body").ShouldBe("a1");
+        (await ReceiveAsync("groups")).ShouldBe("b1");
+        await PostAsync("queues/groups/settle", new { outcome = "accept", receipts = new[] { receipt } });
+        (await ReceiveAsync("groups")).ShouldBe("a2");
+    }
+
+    private async Task RequireStreamAsync()
+    {
+        Values((await PostAsync("queues/audit/read", new { }))["messages"], "offset body").ShouldBe("1 s1, 2 s2, 3 s3");
+        Values((await PostAsync("queues/audit/read", new { reader = "reader" }))["messages"], "body").ShouldBe("s2, s3");
+    }
+
+    private async Task RequireRoutesAsync()
+    {
+        await PostAsync("exchanges/events/messages", new { body = "by topic", routingKey = "order.paid" });
+        await PostAsync("exchanges/events/messages", new { body = "by header", routingKey = "other", headers = new { n = 7 } });
+        await PostAsync("exchanges/events/messages", new { body = "no route", routingKey = "other", mustRoute = false });
+
+        (await ReceiveAsync("left")).ShouldBe("shared, by topic");
+        (await ReceiveAsync("right")).ShouldBe("shared, by header");
+    }
+
+    private async Task RequirePoliciesAsync()
+    {
+        await PostAsync("queues/clicks/messages", new { body = "c4" });
+        Values(await GetAsync("queues/clicks"), "policy dropped").ShouldBe("short 2");
+        (await ReceiveAsync("clicks")).ShouldBe("c3, c4");
+
+        // These come from the type of the queue, an argument, a policy and an operator policy.
+        Values((await GetAsync("queues/quorum"))["settings"], "countedFailures maxMessages maxFailures maxBytes")
+            .ShouldBe("all-returns 9 5 999");
+    }
+
+    private async Task<string> ReceiveAsync(string queue, string fields = "body") => Values(
+        (await PostAsync($"queues/{queue}/receive", new { maxMessages = 10, visibilityTimeoutMs = 3_600_000 }))["messages"],
+        fields);
+
+    private async Task<JsonNode> PeekAsync(string queue, string state) =>
+        (await SendAsync(HttpMethod.Get, $"queues/{queue}/messages?vhost={_host}&state={state}"))["messages"]!;
+
+    private Task<JsonNode> GetAsync(string path) => SendAsync(HttpMethod.Get, $"{path}?vhost={_host}");
+
+    private Task<JsonNode> PostAsync(string path, object? body = null, string? key = null) =>
+        SendAsync(HttpMethod.Post, $"{path}?vhost={_host}", body, key);
+
+    private async Task<JsonNode> SendAsync(HttpMethod method, string path, object? body = null, string? key = null)
+    {
+        using JsonContent? content = body is null ? null : JsonContent.Create(body);
+        NodeResponse response = await _cluster[1].SendAsync(method, "/v1/" + path, content, key);
+        ((int)response.Status).ShouldBeInRange(200, 204, $"{path}: {response.Body}");
+        return JsonNode.Parse(response.Body.Length == 0 ? "{}" : response.Body)!;
+    }
 }

@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""Usage: tests/formats/record.py PROGRAM
+
+Records the data folder and the backups of a release in the folder of its version. PROGRAM is its raftmq.
+It never replaces a file. It needs pika, faketime, and the ports 18080 to 18082 of the loopback interface.
+"""
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+import zipfile
+from pathlib import Path
+
+import pika
+
+FILES = ["folder.zip", "plain.backup", "encrypted.backup", "client.json"]
+CLIENT = "127.0.0.1:18080"
+DAY_MS = 86_400_000
+
+
+def send(request, body=None, headers=None):
+    method, path = request.split()
+    headers = {"Content-Type": "application/json", "Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q=", **(headers or {})}
+    data = None if body is None else json.dumps(body).encode()
+    with urllib.request.urlopen(urllib.request.Request(f"http://{CLIENT}{path}", data, headers, method=method), timeout=60) as r:
+        return json.loads(r.read() or "null")
+
+
+def until(condition):
+    for _ in range(600):
+        try:
+            if condition():
+                return
+        except OSError:
+            pass  # The node is not ready yet.
+        time.sleep(0.1)
+    sys.exit("record.py: the node did not reach the expected state within a minute")
+
+
+def add_user(host):
+    """Returns a token of the user."""
+    send(f"PUT /v1/users/{host}", {"password": "password of the fixture", "role": "monitor"})
+    send(f"PUT /v1/users/{host}/permissions/{host}", {"configure": "^c", "write": "^w", "read": "^r"})
+    send(f"PUT /api/topic-permissions/{host}/{host}", {"exchange": "events", "write": "^tw", "read": "^tr"})
+    return send("POST /v1/tokens", {"user": host})["token"]
+
+
+def add_queues(host):
+    """Returns the receipt of the message that stays held."""
+    def ask(request, body=None, headers=None):
+        return send(f"{request}?vhost={host}", body, headers)
+
+    def fill(queue, settings, *messages):
+        ask(f"PUT /v1/queues/{queue}", settings)
+        for message in messages:
+            ask(f"POST /v1/queues/{queue}/messages", {"body": message} if isinstance(message, str) else message)
+
+    def receive(queue):
+        return ask(f"POST /v1/queues/{queue}/receive", {"visibilityTimeoutMs": DAY_MS})["messages"][0]["receipt"]
+
+    def settle(queue, outcome):
+        ask(f"POST /v1/queues/{queue}/settle", {"outcome": outcome, "receipts": [receive(queue)]})
+
+    fill("orders", {"maxPriority": 5, "deduplicationWindowMs": DAY_MS},
+         {"body": "äöü €", "contentType": "text/plain", "headers": {"n": 7}, "deduplicationId": "once"},
+         {"bodyBase64": "AP8=", "timeToLiveMs": DAY_MS}, {"body": "urgent", "priority": 5})
+    ask("POST /v1/queues/orders/messages", {"body": "keyed"}, {"Idempotency-Key": host})
+    fill("jobs", {}, "accepted", "parked", "failed", {"body": "delayed", "delayMs": DAY_MS})
+    settle("jobs", "accept")
+    settle("jobs", "reject")
+    ask("POST /v1/queues/jobs/settle", {"outcome": "fail", "delayMs": 0, "receipts": [receive("jobs")]})
+    fill("dead", {})
+    fill("source", {"deadLetterQueue": "dead"}, "rejected")
+    settle("source", "reject")
+    fill("audit", {"stream": True, "maxMessages": 3}, "s0", "s1", "s2", "s3")
+    ask("PUT /v1/queues/audit/offsets/reader", {"offset": 2})
+    fill("paused", {}, "waits")
+    ask("POST /v1/queues/paused/pause")
+    ask("PUT /v1/policies/short", {"pattern": "click*", "settings": {"maxMessages": 2, "overflow": "drop-oldest"}})
+    fill("clicks", {}, "c1", "c2", "c3")
+    fill("left", {})
+    fill("right", {})
+    ask("PUT /v1/exchanges/rest", {"type": "headers"})
+    ask("PUT /v1/exchanges/events", {"type": "topic", "alternateExchange": "rest"})
+    ask("POST /v1/exchanges/events/bindings", {"queue": "left", "routingKey": "order.#"})
+    ask("POST /v1/exchanges/events/bindings", {"queue": "right", "routingKey": "*.new"})
+    ask("POST /v1/exchanges/rest/bindings", {"queue": "right", "headers": {"n": 7}, "match": "all"})
+    ask("POST /v1/exchanges/events/messages", {"body": "shared", "routingKey": "order.new"})
+    fill("groups", {"maxPerGroup": 1}, *({"body": body, "group": body[0]} for body in ["a1", "a2", "b1"]))
+    return receive("groups")
+
+
+def add_consumer(host):
+    """Returns a connection whose consumer holds a message."""
+    send(f"PUT /api/policies/{host}/limit", {"pattern": "^quo", "definition": {"delivery-limit": 4}})
+    send(f"PUT /api/operator-policies/{host}/cap", {"pattern": "^quo", "definition": {"max-length-bytes": 999}})
+    connection = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", 18082, host, heartbeat=0))
+    channel = connection.channel()
+    channel.queue_declare("quorum", durable=True, arguments={"x-queue-type": "quorum", "x-max-length": 9})
+    channel.confirm_delivery()
+    channel.basic_publish("", "quorum", "unacknowledged", pika.BasicProperties(correlation_id="c-1"))
+    assert next(channel.consume("quorum", inactivity_timeout=60))[2]
+    return connection
+
+
+def compact(data):
+    """Fills the first segment, so that the node replaces it with a snapshot and a file of bodies."""
+    send("PUT /v1/queues/filler", {})
+    for _ in range(24):
+        send("POST /v1/queues/filler/messages", {"body": "x" * 900_000})
+        send("POST /v1/queues/filler/purge")
+    until(lambda: any(data.glob("*.bodies")) and not (data / "0000000001.wal").exists())
+
+
+def future_clock():
+    """Log time never goes back. So nothing in a recording from the future expires before the tests read it."""
+    library = subprocess.check_output(["faketime", "-m", "now", "printenv", "LD_PRELOAD"], text=True).strip()
+    return {**os.environ, "LD_PRELOAD": library, "FAKETIME": "@2090-01-01 00:00:00",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0"}
+
+
+def record(program, work):
+    data = work / "data"
+    (work / "node.json").write_text(json.dumps({
+        "nodeId": 1, "dataFolder": str(data), "amqpListen": "127.0.0.1:18082", "wal": {"snapshotAfterBytes": 1 << 20},
+        "members": [{"node": 1, "client": CLIENT, "peer": "127.0.0.1:18081"}]}))
+    node = subprocess.Popen([program, "serve", "--config", work / "node.json"], env=future_clock())
+    try:
+        until(lambda: send("GET /v1/queues"))
+        client, connections = {}, []
+        for host in ["snapshot", "tail"]:
+            send(f"PUT /v1/vhosts/{host}")
+            send(f"PATCH /v1/vhosts/{host}/limits", {"maxQueues": 50})
+            client[host] = {"token": add_user(host), "receipt": add_queues(host)}
+            connections.append(add_consumer(host))
+            if host == "snapshot":
+                compact(data)
+        (work / "client.json").write_text(json.dumps(client, indent=2) + "\n")
+        # The folder is copied first, because a backup writes a snapshot. The idle node leaves the folder as a crash would.
+        shutil.copytree(data, work / "copy", ignore=shutil.ignore_patterns("*.spare", "*.tmp", "lock"))
+        backup = [program, "backup", "--url", f"http://{CLIENT}"]
+        subprocess.run([*backup, work / "plain.backup"], check=True)
+        subprocess.run([*backup, "--encrypt", work / "encrypted.backup"], check=True,
+                       env={**os.environ, "RAFTMQ_PASSPHRASE": "passphrase of the fixture"})
+    finally:
+        node.kill()
+        node.wait()
+    with zipfile.ZipFile(work / "folder.zip", "x", zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
+        for file in sorted((work / "copy").iterdir()):
+            archive.write(file, file.name)
+
+
+def main(program):
+    target = Path(__file__).parent / subprocess.check_output([program, "--version"], text=True).split()[1]
+    if any((target / name).exists() for name in FILES):
+        sys.exit(f"record.py: {target} is already recorded and never changes; use the program of a new version")
+    with tempfile.TemporaryDirectory() as work:
+        record(program, Path(work))
+        target.mkdir(exist_ok=True)
+        for name in FILES:
+            shutil.copyfile(Path(work) / name, target / name)
+
+
+if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
+    sys.exit(__doc__)
+main(sys.argv[1])
