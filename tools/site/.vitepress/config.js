@@ -49,8 +49,8 @@ function drawDiagrams(markdown) {
             return fence(tokens, index, ...others);
         }
 
-        const svg = renderMermaidSVG(tokens[index].content, { bg: 'var(--vp-c-bg)', fg: 'var(--vp-c-text-1)', padding: 8 })
-            .replace(/@import url\(.*?\);/g, '');
+        const style = { bg: 'var(--vp-c-bg)', fg: 'var(--vp-c-text-1)', muted: 'var(--vp-c-text-1)', padding: 8 };
+        const svg = renderMermaidSVG(tokens[index].content, style).replace(/@import url\(.*?\);/g, '');
         return `<div class="diagram" v-html="${markdown.utils.escapeHtml(JSON.stringify(svg))}"></div>`;
     };
 }
