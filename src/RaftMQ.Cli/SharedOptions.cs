@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
 using RaftMQ.Broker;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
@@ -98,7 +100,7 @@ internal static class SharedOptions
     {
         Description = $"Client address of any node of the cluster (or {ClientVariables.Url}).",
         HelpName = "URL",
-        DefaultValueFactory = _ => UrlWithoutOption(),
+        DefaultValueFactory = _ => FirstListening(UrlsWithoutOption()),
         CustomParser = result => UrlOf(result.Tokens[0].Value, result),
     };
 
@@ -107,7 +109,7 @@ internal static class SharedOptions
     {
         Description = $"Client address of any node (or {ClientVariables.Url}). Repeat it to name nodes for a fail-over.",
         HelpName = "URL",
-        DefaultValueFactory = _ => [UrlWithoutOption()],
+        DefaultValueFactory = _ => UrlsWithoutOption(),
         CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
     };
 
@@ -153,11 +155,29 @@ internal static class SharedOptions
         }
     }
 
-    private static Uri UrlWithoutOption()
+    /// <summary>The first node that accepts a connection soon. If none does, the first node gets the full timeout.</summary>
+    private static Uri FirstListening(Uri[] nodes) => nodes.Length == 1 ? nodes[0] : Array.Find(nodes, IsListening) ?? nodes[0];
+
+    private static bool IsListening(Uri node)
     {
         try
         {
-            return Settings.Url(ClientVariables.Read(ClientVariables.Url) ?? DefaultUrl);
+            // On Linux, the send timeout also limits a connect (socket(7)).
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { SendTimeout = 2_000 };
+            socket.Connect(Dns.GetHostAddresses(node.IdnHost).FirstOrDefault(IPAddress.None), node.Port);
+            return true;
+        }
+        catch (Exception failure) when (failure is SocketException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
+    private static Uri[] UrlsWithoutOption()
+    {
+        try
+        {
+            return [.. (ClientVariables.Read(ClientVariables.Url) ?? DefaultUrl).Split(',').Select(Settings.Url)];
         }
         catch (FormatException wrong)
         {

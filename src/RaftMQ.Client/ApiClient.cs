@@ -35,7 +35,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     public string Advice { get; init; } = "name another node with --url";
 
     /// <summary>How long a silent node is awaited if the command can go on without that node.</summary>
-    internal TimeSpan SkipTimeout { get; set; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan SkipTimeout { get; set; } = credentials.ConnectTimeout / 4;
 
     /// <summary>
     /// Requires that the connection is safe for a new password or token: it uses TLS or loopback, or the user has allowed clear

@@ -35,8 +35,8 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
     private readonly Uri _first = RootOf(nodes[0]);
     private readonly HashSet<Uri> _otherClusters = [];
 
-    /// <summary>The nodes whose last request has timed out.</summary>
-    private readonly HashSet<Uri> _silent = [];
+    /// <summary>Whether the last request to a node has timed out.</summary>
+    private readonly Dictionary<Uri, bool> _isSilent = [];
 
     /// <summary>
     /// The nodes that refused the login after another node had accepted the same login. These nodes are not tried again, because
@@ -78,7 +78,8 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
             Awaited = follower is null ? null : $"node {follower.Report.Node} {who} does not respond at {AuthorityOf(url)}";
 
             // A leader that is still named after a timeout is probably slow, because the others would replace a failed leader.
-            bool isLastChance = follower is null ? next.All(tried.Contains) : url == follower.Leader && _silent.Contains(url);
+            bool isLastChance = follower is null ? next.All(tried.Contains)
+                : url == follower.Leader && _isSilent.GetValueOrDefault(url);
             FoundNode? found = await TryAsync(url, api.TimeoutOf(isLastChance), failures, cancellation);
             Awaited = null;
             if (found is null)
@@ -112,7 +113,7 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         Uri url, TimeSpan timeout, Dictionary<Uri, string> failures, CancellationToken cancellation)
     {
         ApiReply reply = await api.SendOnceAsync(url, ReportRequest with { Timeout = timeout }, cancellation);
-        _ = reply.HasTimedOut ? _silent.Add(url) : _silent.Remove(url);
+        _isSilent[url] = reply.HasTimedOut;
         try
         {
             (ClusterReport cluster, Uri[] members) = Read(reply, url);

@@ -20,6 +20,16 @@ public sealed class CommandLoginTests
         node.Logins.ShouldHaveSingleItem().ShouldBeNull();
     }
 
+    [Fact]
+    public async Task A_node_of_the_variable_that_is_down_is_skipped()
+    {
+        using var node = new FakeApi();
+
+        await Shell.RunWithAsync([$"RAFTMQ_URL=http://127.0.0.1:1,{node.Url}"], "queue", "list");
+
+        node.Logins.ShouldHaveSingleItem();
+    }
+
     [Theory]
     [InlineData("", "", null)]
     [InlineData("RAFTMQ_CONTAINER=true RABBITMQ_DEFAULT_USER=anna RABBITMQ_DEFAULT_PASS=secret", "", null)]

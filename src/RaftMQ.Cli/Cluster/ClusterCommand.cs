@@ -95,7 +95,13 @@ internal static class ClusterCommand
             (uint leaves, uint newcomer) = (arguments.GetValue(old), arguments.GetValue(node));
             AddMemberRequest member = MemberOf(arguments, client, peer) with { Replaces = leaves };
             var deadline = new Deadline(arguments.GetValue(wait));
-            string done = ClusterText.Replaced(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves, newcomer);
+            ClusterReport before = await cluster.Api.GetClusterAsync(deadline, cancellation);
+            string done = ClusterText.Replaced(before, leaves, newcomer);
+            if (ClusterText.OtherIsDown(before, leaves) is { } warning)
+            {
+                await Console.Error.WriteLineAsync(warning);
+            }
+
             await cluster.Api.AddMemberAsync(newcomer, member, deadline, cancellation);
             await cluster.UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),

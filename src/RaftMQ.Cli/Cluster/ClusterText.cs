@@ -120,6 +120,17 @@ internal static class ClusterText
         Has(before, leaves) || !Has(before, comes) ? Done
         : $"node {leaves} is not a member, and node {comes} is already a member";
 
+    /// <summary>A warning if a running node is replaced while another voter is down; otherwise null.</summary>
+    public static string? OtherIsDown(ClusterReport before, uint leaves)
+    {
+        uint[] down = [.. before.Members
+            .Where(member => member.Suffrage == ClusterMember.Voter
+                && ClusterProblems.StateOf(member, before) is MemberState.Disconnected or MemberState.Silent)
+            .Select(member => member.Node)];
+        return down.Length == 0 || down.Contains(leaves) || !Has(before, leaves) ? null
+            : $"warning: node {leaves} is running; the node that does not respond is {down[0]}, and it stays a member";
+    }
+
     /// <summary>
     /// Returns the role to show for a member. A voter is shown as "follower" only if the report is from the leader and the voter
     /// replies to the leader. In all other cases the voter may be down.

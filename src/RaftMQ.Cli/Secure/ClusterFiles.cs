@@ -1,4 +1,3 @@
-using System.Globalization;
 using RaftMQ.Broker;
 using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
@@ -16,9 +15,6 @@ internal static class ClusterFiles
     public const string Admin = "admin";
     public const string AdminVariables = "admin.env";
 
-    /// <summary>Holds the highest id so far, so that a new node never gets the id of a removed node.</summary>
-    private const string LastIdFile = "last-node-id";
-
     /// <summary>Whether the hosts can be the addresses of one cluster. Otherwise they get only certificates.</summary>
     public static bool CanConfigure(string[] hosts) => hosts.Length <= Membership.MaxVoters && hosts.All(IsAddress);
 
@@ -32,7 +28,7 @@ internal static class ClusterFiles
             SecretFiles.Write(secrets.NodeFolder(host), (NodeFile.Name, NodeFile.TextOf(member.Id, members, join: null)));
         }
 
-        SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(final, members[0])));
+        SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(final, members)));
     }
 
     /// <summary>Writes the file of a node that joins the cluster.</summary>
@@ -46,9 +42,11 @@ internal static class ClusterFiles
         }
 
         MemberAddresses member = MemberOf(LastId(secrets, nodes) + 1, host);
-        if (Array.Find(nodes, node => node.Configuration.Self.Peer == member.Peer) is { } same)
+        NodeFile? same = Array.Find(nodes, node => node.Configuration.Self.Peer == member.Peer
+            || CertificateAuthority.HostsOf(SecretsFolder.CertificateIn(node.Folder)!).Contains(host));
+        if (same is not null)
         {
-            throw new TlsFolderException($"{host} is the address of the node in {same.Folder}; use the name of that folder");
+            throw new TlsFolderException($"{host} is an address of the node in {same.Folder}; use the name of that folder");
         }
 
         if (nodes.Length >= Membership.MaxVoters)
@@ -62,9 +60,9 @@ internal static class ClusterFiles
         return member;
     }
 
-    /// <summary>Deletes the folder of a node, and removes the node from the other files.</summary>
-    /// <returns>The id of the node.</returns>
-    public static long Remove(SecretsFolder secrets, string host)
+    /// <summary>Sets the folder of a node aside, and removes the node from the other files.</summary>
+    /// <returns>The new place of the folder.</returns>
+    public static string Remove(SecretsFolder secrets, string host)
     {
         NodeFile[] nodes = NodesOf(secrets);
         NodeFile removed = Array.Find(nodes, node => node.Folder == secrets.NodeFolder(host))
@@ -74,13 +72,13 @@ internal static class ClusterFiles
             throw new TlsFolderException($"{host} is the last node; first add another one with `raftmq secure node`");
         }
 
-        SecretFiles.Write(secrets.AuthorityFolder, (LastIdFile, $"{LastId(secrets, nodes)}\n"));
-        Directory.Delete(removed.Folder, recursive: true);
+        string kept = Path.Combine(secrets.AuthorityFolder, $"removed-{removed.Configuration.NodeId}");
+        Directory.Move(removed.Folder, kept);
         Update(secrets);
-        return removed.Configuration.NodeId;
+        return kept;
     }
 
-    /// <summary>Writes all nodes into each file. <c>join</c> and <c>admin.env</c> name the oldest node that is left.</summary>
+    /// <summary>Writes all nodes into each file. <c>join</c> names the oldest node that is left.</summary>
     public static void Update(SecretsFolder secrets)
     {
         NodeFile[] nodes = NodesOf(secrets);
@@ -92,20 +90,18 @@ internal static class ClusterFiles
             SecretFiles.Write(node.Folder, (NodeFile.Name, node.TextWith(members, join)));
         }
 
-        if (members is [var oldest, ..])
+        if (members.Length > 0)
         {
-            SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(secrets, oldest)));
+            SecretFiles.Write(secrets.Root, (AdminVariables, VariablesOf(secrets, members)));
         }
     }
 
     private static NodeFile[] NodesOf(SecretsFolder secrets) =>
         [.. secrets.TlsFolders.Select(NodeFile.Find).OfType<NodeFile>().OrderBy(node => node.Configuration.NodeId)];
 
-    private static long LastId(SecretsFolder secrets, NodeFile[] nodes) =>
-        uint.TryParse(TlsFiles.ReadFile(secrets.AuthorityFolder, LastIdFile) ?? "0", CultureInfo.InvariantCulture, out uint last)
-            ? Math.Max(last, nodes[^1].Configuration.NodeId)
-            : throw new TlsFolderException(
-                $"{SecretsFolder.Authority}/{LastIdFile} holds no number; write the highest id that a node has ever had");
+    /// <summary>Removed nodes count, so that a new node never gets one of their ids.</summary>
+    private static long LastId(SecretsFolder secrets, NodeFile[] nodes) => Directory.GetDirectories(secrets.AuthorityFolder)
+        .Select(NodeFile.Find).OfType<NodeFile>().Concat(nodes).Max(node => node.Configuration.NodeId);
 
     private static bool IsAddress(string host) => !host.StartsWith('*') && !ServeDefaults.IsWildcard(host);
 
@@ -114,8 +110,8 @@ internal static class ClusterFiles
 
     private static Uri UrlOf(MemberAddresses member) => new($"https://{member.Client}");
 
-    private static string VariablesOf(SecretsFolder secrets, MemberAddresses node) => $"""
-        export {ClientVariables.Url}='https://{node.Client}'
+    private static string VariablesOf(SecretsFolder secrets, MemberAddresses[] nodes) => $"""
+        export {ClientVariables.Url}='{string.Join(',', nodes.Select(node => $"https://{node.Client}"))}'
         export {ClientVariables.Certificate}={Quoted(secrets.ClientFolder(Admin))}
         export {ClientVariables.Authorities}={Quoted(Path.Combine(secrets.AuthorityFolder, TlsFiles.AuthoritiesFile))}
 

@@ -141,7 +141,8 @@ internal static class InitCommand
         string[] folders = [.. nodes.Select(hosts => secrets.NodeFolder(hosts[0]))];
         string authority = Path.Combine(secrets.AuthorityFolder, TlsFiles.AuthoritiesFile);
         string variables = Path.Combine(secrets.Root, ClusterFiles.AdminVariables);
-        (string start, string login) = File.Exists(variables) ? ("sudo raftmq install --move DIR", $". {variables}")
+        (string start, string login) = File.Exists(variables)
+            ? ("sudo raftmq install --move DIR (in a container, mount it instead)", $". {variables}")
             : ("raftmq serve --config FILE --tls-folder DIR", $"--certificate {secrets.ClientFolder(ClusterFiles.Admin)}");
         var json = new JsonObject
         {

@@ -1,7 +1,10 @@
+using System.Net;
+using System.Net.NetworkInformation;
 using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Secure;
@@ -39,16 +42,20 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
         NodeFile node = NodeFile.Find(source) ?? throw new CommandFailedException(
             ExitCode.Configuration, $"{source} has no {NodeFile.Name}; name the folder of a node from `raftmq secure init`");
         NodeFile? installed = NodeFile.Find(Folder);
-        Check(node, installed);
         await new NodeCertificates(source, null, NullLogger.Instance).DisposeAsync();
+        if (Problems(node, installed, moves).FirstOrDefault() is { } problem)
+        {
+            throw new CommandFailedException(ExitCode.Configuration, problem);
+        }
 
         CreateUserAndFolders();
         string[] names = [.. TlsNames.Where(name => File.Exists(Path.Combine(source, name)))];
         Array.ForEach(names, name => Copy(Path.Combine(source, name), Path.Combine(TlsPath, name), GroupFile));
         string text = installed?.TextWith(node.Configuration.Members, node.Configuration.Join) ?? node.Text;
         Write(Path.Combine(Folder, NodeFile.Name), text, GroupFile);
-        bool copiesProgram = program is not null && program != ProgramPath;
-        if (copiesProgram)
+
+        // A renewal with an old copy of the program must not downgrade the node.
+        if (program != ProgramPath && (installed is null || !File.Exists(ProgramPath)))
         {
             Copy(program!, ProgramPath, PublicExecutable);
         }
@@ -61,27 +68,71 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
 
         return $"node {node.Configuration.NodeId} " + (installed is null
             ? $"is installed in {Folder}, and starts; its log: journalctl -u raftmq"
-            : $"has the certificates and members of {source}, and keeps its other settings"
-                + (copiesProgram ? "; to run the copied program: systemctl restart raftmq" : ""));
+            : $"has the certificates and members of {source}, and keeps its program and its other settings");
     }
 
-    private void Check(NodeFile node, NodeFile? installed)
+    private IEnumerable<string> Problems(NodeFile node, NodeFile? installed, bool moves)
     {
         NodeFile used = installed ?? node;
-        string? tls = used.Configuration.TlsFolder;
-        string? problem = used.Configuration.NodeId != node.Configuration.NodeId
-            ? $"this machine is node {used.Configuration.NodeId}, and {node.Folder} is for node {node.Configuration.NodeId}; "
-                + $"name the folder of this machine, or first stop its node and delete {Folder} and its data"
-            : tls != TlsPath && tls != Path.GetFullPath(Path.Combine(used.Folder, "tls"))
-                ? $"{Path.Combine(used.Folder, NodeFile.Name)} would not use the certificates; set tls.folder to \"tls\" there"
-            : Path.GetFullPath(node.Folder + "/").StartsWith(Folder + "/", StringComparison.Ordinal)
-                ? $"{node.Folder} is inside the installation; copy the folder of the node to another place"
-            : program is null
-                ? "this raftmq is not the single file, which a service needs; get that file (docs/tutorials/install.md)"
-            : null;
-        if (problem is not null)
+        if (used.Configuration.NodeId != node.Configuration.NodeId)
         {
-            throw new CommandFailedException(ExitCode.Configuration, problem);
+            yield return $"this machine is node {used.Configuration.NodeId}, and {node.Folder} is for node "
+                + $"{node.Configuration.NodeId}; name its own folder, or first stop its node and delete {Folder} and its data";
+        }
+
+        if (installed is null && IPAddress.TryParse(node.Configuration.ClientListen.Host, out IPAddress? address)
+            && !IsLocal(address))
+        {
+            yield return $"{node.Folder} is for the machine with the address {address}; name the folder of this machine, or "
+                + "behind NAT set clientListen and peerListen in its node.json";
+        }
+
+        // Each step of replacing an authority keeps one of the previous step.
+        if (AuthoritiesIn(TlsPath) is [_, ..] trusted && !trusted.Intersect(AuthoritiesIn(node.Folder)).Any())
+        {
+            yield return $"{node.Folder} has another authority than this node, so it seems to be of another cluster; "
+                + $"if it is the right one, first delete {Path.Combine(TlsPath, TlsFiles.AuthoritiesFile)}";
+        }
+
+        string? tls = used.Configuration.TlsFolder;
+        if (tls != TlsPath && tls != Path.GetFullPath(Path.Combine(used.Folder, "tls")))
+        {
+            yield return $"{Path.Combine(used.Folder, NodeFile.Name)} would not use the certificates; set tls.folder to \"tls\"";
+        }
+
+        if (Path.GetFullPath(node.Folder + "/").StartsWith(Folder + "/", StringComparison.Ordinal)
+            || TlsNames.Select(name => Path.Combine(node.Folder, name)).Append(node.Folder.TrimEnd('/'))
+                .Any(path => new FileInfo(path).LinkTarget is not null))
+        {
+            yield return $"{node.Folder} is inside the installation, or has symbolic links; copy its files to a new folder";
+        }
+
+        if (moves && Directory.Exists(Path.Combine(node.Folder, "..", SecretsFolder.Authority)))
+        {
+            yield return $"{node.Folder} is the original, which `raftmq secure` still needs; leave out --move";
+        }
+
+        if (program is null)
+        {
+            yield return "this raftmq is not the single file, which a service needs; get that file (docs/tutorials/install.md)";
+        }
+    }
+
+    private static bool IsLocal(IPAddress address) => IPAddress.IsLoopback(address) || ServeDefaults.IsWildcard($"{address}")
+        || NetworkInterface.GetAllNetworkInterfaces()
+            .Any(each => each.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address)));
+
+    private static string[] AuthoritiesIn(string folder)
+    {
+        try
+        {
+            string? text = TlsFiles.ReadFile(folder, TlsFiles.AuthoritiesFile);
+            return [.. Pem.Certificates(text, TlsFiles.AuthoritiesFile).Select(authority => authority.Thumbprint)];
+        }
+        catch (TlsFolderException)
+        {
+            // The installation replaces a missing or damaged file.
+            return [];
         }
     }
 
@@ -130,8 +181,10 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
     private static void Write(string path, Stream content, UnixFileMode mode)
     {
         string unfinished = path + ".part";
-        using (FileStream file = File.Create(unfinished))
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode };
+        using (var file = new FileStream(unfinished, options))
         {
+            // The umask may have removed bits.
             File.SetUnixFileMode(file.SafeFileHandle, mode);
             content.CopyTo(file);
             file.Flush(flushToDisk: true);

@@ -76,13 +76,15 @@ internal static class SecureCommand
         Option<string> secrets = Secrets();
         var node = new Argument<string>("NODE") { Description = "The first name of the node." };
         var command = new CommandWithExample(
-            "remove", "Delete the folder of a node, and remove the node from the other files. The cluster does not change.",
+            "remove", "Set the folder of a node aside, and remove it from the other files. The cluster does not change.",
             "raftmq secure remove 10.0.0.13") { node, secrets };
         command.SetAction(arguments => Run(arguments.GetRequiredValue(secrets), () =>
         {
             var folder = new SecretsFolder(arguments.GetRequiredValue(secrets));
-            long id = ClusterFiles.Remove(folder, HostsOf(arguments.GetRequiredValue(node))[0]);
-            Console.Out.WriteLine($"node {id} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
+            string host = HostsOf(arguments.GetRequiredValue(node))[0];
+            string kept = ClusterFiles.Remove(folder, host);
+            Console.Out.WriteLine($"{host} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
+            Console.Out.WriteLine($"to undo this: mv {kept} {folder.NodeFolder(host)} && raftmq secure node {host}");
         }));
         return command;
     }

@@ -7,7 +7,7 @@ namespace RaftMQ.Client.Login;
 /// <summary>The environment variables of the commands that talk to a node.</summary>
 public static class ClientVariables
 {
-    /// <summary>The client address of a node.</summary>
+    /// <summary>The client addresses of nodes, separated by commas.</summary>
     public const string Url = "RAFTMQ_URL";
 
     /// <summary>The <see cref="ClientCredentials.ConnectTimeout"/> in seconds.</summary>

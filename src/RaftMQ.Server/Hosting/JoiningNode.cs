@@ -84,8 +84,8 @@ internal static partial class JoiningNode
         }
     }
 
-    private static ApiClient ClientOf(NodePlan plan, Uri url, ILogger logger) =>
-        new([url], CredentialsOf(plan, url), text => LogHeard(logger, text))
+    private static ApiClient ClientOf(NodePlan plan, Uri url, ILogger logger, params IEnumerable<Uri> others) =>
+        new([.. others.Prepend(url).Distinct()], CredentialsOf(plan, url), text => LogHeard(logger, text))
         {
             Advice = "name another node of the cluster with --join if it does not come",
         };
@@ -115,7 +115,10 @@ internal static partial class JoiningNode
 
     private static async Task<NodePlan?> AskFirstAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
     {
-        using ApiClient cluster = ClientOf(plan, url, logger);
+        // The member at the URL may be the one that this node replaces.
+        IEnumerable<Uri> others = plan.Node.Members.Where(member => member.Node != plan.Node.Node)
+            .Select(member => Uri.TryCreate($"{url.Scheme}://{member.ClientAddress}", UriKind.Absolute, out Uri? at) ? at : url);
+        using ApiClient cluster = ClientOf(plan, url, logger, others);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {

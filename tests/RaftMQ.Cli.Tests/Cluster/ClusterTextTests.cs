@@ -268,6 +268,16 @@ public sealed class ClusterTextTests
     }
 
     [Fact]
+    public void Replacing_a_running_node_while_another_is_down_gets_a_warning()
+    {
+        ClusterReport before = ReportOf(1, [1, 1, 1]);
+        before = before with { Members = [.. before.Members.Select(each => each with { Connected = each.Node != 2 })] };
+
+        ClusterText.OtherIsDown(before, 3)!.ShouldContain("does not respond is 2");
+        ClusterText.OtherIsDown(before, 2).ShouldBeNull();
+    }
+
+    [Fact]
     public void A_command_without_effect_says_that_nothing_changed()
     {
         ClusterReport before = ReportOf(1, [1, 1, 1]);

@@ -2,6 +2,7 @@ using System.Runtime.Versioning;
 using RaftMQ.Cli.Secure;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Tests.Secure;
 
@@ -50,13 +51,54 @@ public sealed class NodeInstallationTests : IDisposable
     {
         await InstallAsync("mq1");
         Replace("etc/raftmq/node.json", "/var/lib/raftmq", "/srv/raftmq");
+        _secrets.WriteAuthority(_authority);
         ClusterFiles.Remove(_secrets, "mq2");
+        Replace("raftmq", "the", "an older");
         Issue("mq1");
 
         await InstallAsync("mq1");
 
         (Installed.DataFolder, Installed.Members.Count).ShouldBe(("/srv/raftmq", 1));
         Read("etc/raftmq/tls/tls.crt").ShouldBe(Read("secrets/mq1/tls.crt"));
+        Read("usr/local/bin/raftmq").ShouldBe("the program");
+    }
+
+    [Fact]
+    public async Task The_folder_of_another_machine_is_refused()
+    {
+        Replace("secrets/mq1/node.json", "mq1:", "192.0.2.77:");
+
+        (await Should.ThrowAsync<CommandFailedException>(() => InstallAsync("mq1"))).Message.ShouldContain("address 192.0.2.77");
+    }
+
+    [Fact]
+    public async Task The_folder_of_another_cluster_is_refused()
+    {
+        await InstallAsync("mq1");
+        var other = CertificateAuthority.Create([]);
+        SecretsFolder.WriteCertificate(_secrets.NodeFolder("mq1"), other.IssueNode(["mq1"], 100), other);
+
+        (await Should.ThrowAsync<CommandFailedException>(() => InstallAsync("mq1"))).Message.ShouldContain("another cluster");
+    }
+
+    [Theory]
+    [InlineData("mq1", "is the original")]
+    [InlineData("link", "symbolic links")]
+    public async Task The_original_folder_is_never_deleted(string name, string problem)
+    {
+        _secrets.WriteAuthority(_authority);
+        Directory.CreateSymbolicLink(At("secrets/link"), "mq1");
+
+        (await Should.ThrowAsync<CommandFailedException>(() => InstallAsync(name, moves: true))).Message.ShouldContain(problem);
+    }
+
+    [Fact]
+    public void The_second_name_of_a_node_does_not_become_a_new_member()
+    {
+        _secrets.WriteAuthority(_authority);
+        SecretsFolder.WriteCertificate(_secrets.NodeFolder("mq1"), _authority.IssueNode(["mq1", "alias"], 100), _authority);
+
+        Should.Throw<TlsFolderException>(() => ClusterFiles.Add(_secrets, "alias")).Message.ShouldContain("mq1");
     }
 
     [Theory]

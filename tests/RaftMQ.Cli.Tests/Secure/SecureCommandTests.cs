@@ -73,7 +73,7 @@ public sealed class SecureCommandTests : IDisposable
         (old.Join, added.Join).ShouldBe((null, new Uri("https://[fd00::2]:8080")));
         File.ReadAllLines(Path.Combine(Secrets, "admin.env")).ShouldBe(
         [
-            "export RAFTMQ_URL='https://[fd00::2]:8080'",
+            "export RAFTMQ_URL='https://[fd00::2]:8080,https://mq4:8080'",
             $"export RAFTMQ_CERTIFICATE='{Secrets}/clients/admin'",
             $"export RAFTMQ_CA='{Secrets}/authority/ca.crt'",
         ]);
