@@ -1,0 +1,34 @@
+version: 2
+updates:
+  - package-ecosystem: nuget
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      nuget:
+        update-types: [minor, patch]
+    ignore:
+      # Version 9 has another licence.
+      - dependency-name: MassTransit*
+        update-types: ["version-update:semver-major"]
+
+  - package-ecosystem: github-actions
+    directories: [/, /.github/actions/setup]
+    schedule:
+      interval: monthly
+    groups:
+      actions:
+        patterns: ["*"]
+
+  - package-ecosystem: docker
+    directory: /deploy/image
+    schedule:
+      interval: monthly
+
+  - package-ecosystem: npm
+    directories: [/tools/biome, /tools/site]
+    schedule:
+      interval: monthly
+    groups:
+      npm:
+        update-types: [minor, patch]

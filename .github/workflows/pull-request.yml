@@ -1,0 +1,31 @@
+name: Pull request
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: gate-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  gate:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          real-nodes: true
+      # Naming the shell turns on pipefail.
+      - shell: bash
+        run: RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run | tee "$RUNNER_TEMP/gate.log"
+      - name: No test was skipped
+        run: tail -n 1 "$RUNNER_TEMP/gate.log" | grep ' 0 skipped$'
