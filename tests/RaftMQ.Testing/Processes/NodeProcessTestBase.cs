@@ -28,6 +28,7 @@ public abstract class NodeProcessTestBase : IAsyncLifetime
     {
         foreach (Process process in _processes)
         {
+            Signals.SaveCoverage(process);
             process.Kill();
             process.Dispose();
         }

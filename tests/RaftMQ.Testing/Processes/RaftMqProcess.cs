@@ -93,6 +93,7 @@ public sealed class RaftMqProcess : IDisposable
 
     public void Dispose()
     {
+        Signals.SaveCoverage(Process);
         Kill();
         Process.Dispose();
     }

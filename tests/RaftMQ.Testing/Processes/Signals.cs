@@ -19,6 +19,18 @@ public static partial class Signals
 
     public static void Resume(Process process) => Send(process, Continue);
 
+    /// <summary>Under <c>scripts/coverage</c>, asks a process to end. A killed process does not write its coverage.</summary>
+    public static void SaveCoverage(Process process)
+    {
+        if (Environment.GetEnvironmentVariable("MEASURING_COVERAGE") is not null
+            && !process.HasExited
+            && kill(process.Id, Terminate) == 0)
+        {
+            _ = kill(process.Id, Continue);
+            process.WaitForExit(TimeSpan.FromSeconds(10));
+        }
+    }
+
     /// <summary>
     /// Whether every thread of the process is stopped (proc_pid_stat(5)). Stopping takes a moment on a busy machine.
     /// </summary>
