@@ -51,11 +51,6 @@ public sealed record NodeOptions
     public TimeProvider LoadClock { get; init; } = TimeProvider.System;
 
     /// <summary>
-    /// The value of <see cref="ReplicaOptions.MemoryBudgetBytes"/> for use in reports; null if there is no limit.
-    /// </summary>
-    public long? MemoryBudgetBytes => Replica.MemoryBudgetBytes == long.MaxValue ? null : Replica.MemoryBudgetBytes;
-
-    /// <summary>
     /// Returns the settings for opening the log. Recovery loads only a small tail: its entries are old, and the open folder keeps
     /// them in memory until the replica ends.
     /// </summary>

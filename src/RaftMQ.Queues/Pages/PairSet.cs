@@ -10,8 +10,6 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 
     public bool IsEmpty => _pairs.Count == 0;
 
-    public long Count => _pairs.Count;
-
     /// <summary>Adds a new pair.</summary>
     public void Add(ulong first, ulong second) => _pairs.Add(new Pair(first, second), default);
 
@@ -20,8 +18,6 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 
     /// <summary>Removes all pairs at once.</summary>
     public void Clear() => _pairs.Clear();
-
-    public bool Contains(Pair pair) => _pairs.TryGet(pair, out _);
 
     public bool TryGetFirst(out Pair pair) => _pairs.TryGetFirst(out pair, out _);
 

@@ -5,11 +5,7 @@ namespace RaftMQ.Storage.Wal;
 /// <summary>
 /// A position in the log from which reading can start: the state of a reader just before the record of an entry.
 /// </summary>
-internal readonly record struct IndexPoint(LogIndex Index, int Segment, int Offset, uint PreviousCrc, int UnitStart)
-{
-    /// <summary>Whether this position comes after the given segment and offset.</summary>
-    public bool IsAfter(int segment, int offset) => Segment > segment || (Segment == segment && Offset > offset);
-}
+internal readonly record struct IndexPoint(LogIndex Index, int Segment, int Offset, uint PreviousCrc, int UnitStart);
 
 /// <summary>
 /// Finds where to start reading for an entry. The index has one point per interval of log bytes, so its size does not depend on
