@@ -18,6 +18,7 @@ public sealed class BatchBurstTests
         Member[] members = [new(new NodeId(1), 0, "peer1:1", "client1:1")];
         var options = new NodeOptions { Node = new NodeId(1), Members = members, MaxRequestBytes = 1_000 };
         await using var node = new RaftNode(options, new NoNetwork(), NullLogger.Instance, _ => { });
+        disk.Hold();
         node.Start(disk);
 
         WeakReference[] batches = [SendBatch(node), SendBatch(node), SendBatch(node)];
