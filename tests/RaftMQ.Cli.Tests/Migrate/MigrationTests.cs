@@ -3,6 +3,7 @@ using RabbitMQ.Client;
 using RaftMQ.Cli.Migrate;
 using RaftMQ.Contracts;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Cli.Tests.Migrate;
 
@@ -35,6 +36,24 @@ public sealed class MigrationTests : IAsyncLifetime
         (await _target.TakeAllAsync("jobs")).ShouldBe(Numbers(300));
         (await _target.TakeAllAsync("short")).ShouldBe(Numbers(30));
         (await _source.CountAsync("short", "ready")).ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData("--dry-run", "would move 3 messages of 2 queues; nothing was changed", 2)]
+    [InlineData("--queue=jobs", "moved 2 messages of 1 queue", 0)]
+    public async Task The_command_follows_its_options_and_prints_a_report(string option, string summary, int left)
+    {
+        await _source.FillAsync("jobs", ["a", "b"]);
+        await _source.FillAsync("other", ["c"]);
+
+        (int code, string output, string error) = await Shell.RunAsync(
+            "migrate", "--from", _source.AmqpUrl, "--from", _source.HttpUrl, "--to", _target.AmqpUrl, "--to", _target.HttpUrl,
+            option);
+
+        code.ShouldBe(0, error);
+        output.ShouldContain(summary);
+        (await _source.CountAsync("jobs", "ready")).ShouldBe(left);
+        (await _source.CountAsync("other", "ready")).ShouldBe(1);
     }
 
     [Fact]

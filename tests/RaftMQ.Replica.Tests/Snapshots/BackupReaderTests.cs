@@ -61,6 +61,18 @@ public sealed class BackupReaderTests
         _backups.WantsSnapshot.ShouldBeTrue();
     }
 
+    [Fact]
+    public void A_backup_ends_when_its_snapshot_is_gone()
+    {
+        _backups.Start(_backup);
+        SaveSnapshot();
+
+        _backups.OnSnapshotGone(_node.Work.OfType<SnapshotRead>().Single().Request);
+
+        _backup.Result.Outcome.ShouldBe(RequestOutcome.OutcomeUnknown);
+        _backups.Snapshot.ShouldBeNull();
+    }
+
     private void SaveSnapshot()
     {
         _snapshots.Update(_backups.WantsSnapshot);

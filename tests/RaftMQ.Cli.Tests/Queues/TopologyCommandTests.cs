@@ -1,0 +1,38 @@
+namespace RaftMQ.Cli.Tests.Queues;
+
+/// <summary>The commands for exchanges and policies, and what <c>queue explain</c> shows of them.</summary>
+public sealed class TopologyCommandTests : ServiceCommandTestBase
+{
+    [Fact]
+    public async Task An_exchange_is_created_and_listed()
+    {
+        (await OutputAsync("exchange create orders --type topic")).ShouldBe("created\n");
+
+        (await OutputAsync("exchange list --search ord")).ShouldBe("exchange\ttype\norders\ttopic\n");
+    }
+
+    [Fact]
+    public async Task An_explanation_names_the_bindings_and_the_policy_until_it_is_deleted()
+    {
+        await Api.Put("/v1/queues/jobs", "{}");
+        await Api.Put("/v1/exchanges/orders", """{"type":"topic"}""");
+        await OutputAsync("bind orders jobs --routing-key order.*");
+        await OutputAsync("policy set limits --pattern jobs --max-messages 7");
+
+        string findings = await OutputAsync("queue explain jobs");
+        await OutputAsync("policy delete limits");
+
+        findings.ShouldContain("it is bound to orders with \"order.*\"");
+        findings.ShouldContain("the policy limits changes these settings: max-messages 7");
+        (await OutputAsync("queue explain jobs")).ShouldNotContain("the policy");
+    }
+
+    [Fact]
+    public async Task An_explanation_says_when_a_delayed_message_is_ready()
+    {
+        await Api.Put("/v1/queues/jobs", "{}");
+        await Api.Post("/v1/queues/jobs/messages", """{"messages":[{"body":"m","delayMs":3600000}]}""");
+
+        (await OutputAsync("queue explain jobs")).ShouldContain("1 message delayed; the first is ready at ");
+    }
+}

@@ -1,0 +1,47 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Users;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Server.Tests.Configuration;
+
+public sealed class LoginSettingsTests
+{
+    [Theory]
+    [InlineData("loopback", GuestAccess.Loopback)]
+    [InlineData("off", GuestAccess.Off)]
+    [InlineData("anywhere", GuestAccess.Anywhere)]
+    [InlineData("stored", GuestAccess.Stored)]
+    public void The_access_of_the_guest_is_read(string text, GuestAccess expected) =>
+        Load("security", $$"""{"guest": "{{text}}"}""").Guest.ShouldBe(expected);
+
+    [Theory]
+    [InlineData("https://login.example.com/realm")]
+    [InlineData("http://127.0.0.1:9000")]
+    public void An_issuer_uses_HTTPS_or_loopback(string issuer) =>
+        Load("oidc", $$"""{"issuer": "{{issuer}}", "audience": "raftmq"}""").OpenId.Issuer.ShouldBe(issuer);
+
+    [Theory]
+    [InlineData("security", """{"guest": "no"}""", "is not loopback, off, anywhere or stored")]
+    [InlineData("oidc", """{"issuer": "http://login.example.com", "audience": "raftmq"}""", "is not an https:// address")]
+    [InlineData("oidc", """{"issuer": "https://login.example.com", "audience": ""}""", "must not be empty")]
+    public void A_wrong_value_is_refused(string section, string json, string reason) =>
+        Should.Throw<ConfigurationException>(() => Load(section, json)).Message.ShouldContain(reason);
+
+    [Fact]
+    public void The_text_of_an_account_has_no_secret()
+    {
+        new FirstUser("anna", "secret", "a variable").ToString().ShouldBe("anna");
+        new User("anna", default, "secret").ToString().ShouldBe("anna");
+        new Token("t1", "anna", "secret", 0, "").ToString().ShouldBe("t1");
+    }
+
+    private static ServeConfiguration Load(string section, string json)
+    {
+        using var file = new ConfigurationFile($$"""
+            {"nodeId": 1, "dataFolder": "data", "{{section}}": {{json}},
+             "members": [{"node": 1, "client": "127.0.0.1:8081", "peer": "127.0.0.1:7001"}]}
+            """);
+        return file.Load().Configuration;
+    }
+}
