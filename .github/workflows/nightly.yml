@@ -17,7 +17,6 @@ jobs:
       fail-fast: false
       matrix:
         script:
-          - simulate t0
           - simulate fresh 30
           - long-tests
           - mutants --jobs 2

@@ -17,6 +17,9 @@ public sealed class TlsClusterTests
     public async Task Clients_connect_with_a_valid_certificate_or_none_and_a_third_node_joins_over_https()
     {
         using ServeCluster cluster = await ServeCluster.StartWithTlsAsync(3, initialMembers: 2);
+
+        // Nothing listens at this address for joining, so the node must ask the other members of its file.
+        cluster.WriteConfiguration(3, 3, joinsAt: 3, members: [1, 2, 3]);
         cluster.Start(3);
         (int code, string output) = await cluster.OperateAsync(1, ["add", "3", .. cluster.AddressesOf(3)]);
         code.ShouldBe(0, output + cluster.Outputs());

@@ -13,11 +13,9 @@ public sealed class GroupCommandTests : ServiceCommandTestBase
         (await OutputAsync("queue list")).ShouldEndWith("\tblocked\njobs\t1\t0\t0\t0\t0\t1\n");
         (await OutputAsync("peek jobs --state blocked")).ShouldEndWith("\tanna\ttwo\n");
         (await OutputAsync("peek jobs --state blocking")).ShouldEndWith("\tanna\tready\tone\n");
-
-        // The full queue is the first finding once the node has diagnosed it, and the last finding before that.
         string findings = await OutputAsync("queue explain jobs");
         findings.ShouldContain($"the group \"anna\" waits for message {id}, which is ready, but no consumer is subscribed\n");
-        findings.ShouldContain("the queue is full");
+        findings.ShouldStartWith("the queue is full");
         (await RunAsync("queue purge jobs")).Error.ShouldContain("2 messages");
         (await RunAsync("queue delete jobs")).Error.ShouldContain("2 messages");
     }
