@@ -364,6 +364,23 @@ public sealed class SnapshotTransferTests
     }
 
     [Fact]
+    public void An_installation_that_runs_out_of_space_at_any_step_leaves_no_file_and_can_be_repeated()
+    {
+        using DiskWorkers disk = FullDiskFor(out SnapshotPiece piece, out SimulatedDisk files, out ReplicaFolder to);
+        var inputs = new List<ReplicaInput>();
+
+        for (int attempt = 0; attempt < 1_000 && !inputs.OfType<SnapshotInstalledInput>().Any(); attempt++)
+        {
+            inputs.OfType<SnapshotPieceFailedInput>().Count().ShouldBe(attempt);
+            files.List().ShouldNotContain(name => IsOfInstall(name));
+            files.CapacityBytes += TestNode.WalOptions.SegmentBytes / 4;
+            disk.Do([new SnapshotPieceWrite(piece)], inputs);
+        }
+
+        to.Log.LastIndex.ShouldBe(piece.Snapshot.Index);
+    }
+
+    [Fact]
     public void A_snapshot_replaces_writes_that_wait_for_space_but_not_their_term_and_vote()
     {
         using DiskWorkers disk = FullDiskFor(out SnapshotPiece piece, out SimulatedDisk files, out ReplicaFolder to);

@@ -1,4 +1,6 @@
+using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Testing.Processes;
@@ -34,6 +36,9 @@ public sealed class LoginSettingsTests
         new FirstUser("anna", "secret", "a variable").ToString().ShouldBe("anna");
         new User("anna", default, "secret").ToString().ShouldBe("anna");
         new Token("t1", "anna", "secret", 0, "").ToString().ShouldBe("t1");
+        new RabbitMqHash("sha256", "secret").ToString().ShouldBe("sha256");
+        new UserChanges { Password = "secret" }.ToString().ShouldNotContain("secret");
+        new SetUser("anna") { PasswordHash = "secret" }.ToString().ShouldNotContain("secret");
     }
 
     private static ServeConfiguration Load(string section, string json)
