@@ -15,9 +15,7 @@ public sealed class DeadLetterHeaderSourceTests
         cluster.StartAndElect();
         var exchange = Utf8Text.Of("by-headers");
         var headers = FieldTable.Of([new("colour", "red")]);
-
-        // AMQP properties: the flag for headers, the length of the table, and the table.
-        byte[] properties = [0x20, 0, 0, 0, 0, (byte)headers.Encoded.Length, .. headers.Encoded.Span];
+        ReadOnlyMemory<byte> properties = new MessageProperties { Headers = headers }.Encode();
         MessageContent message = MessageContent.For(QueueName.Of("jobs"), Ask.Bytes("m")) with { Properties = properties };
         var settings = new QueueSettings { DeadLetters = new(exchange, RoutingKey: null), TimeToLiveMs = 100 };
         cluster.Do(1, Ask.Create("dead"));
