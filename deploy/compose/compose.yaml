@@ -24,19 +24,28 @@ services:
     environment:
       RAFTMQ_NODE_ID: "1"
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:5671:5671"]
-    volumes: ["data-1:/var/lib/rabbitmq", "./secrets/raftmq-1:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    volumes:
+      - data-1:/var/lib/rabbitmq
+      - ./node.json:/etc/raftmq/node.json:ro
+      - { type: bind, source: ./secrets/raftmq-1, target: /tls, read_only: true, bind: { create_host_path: false } }
   raftmq-2:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "2"
-    ports: ["127.0.0.1:8081:8080", "127.0.0.1:5672:5671"]
-    volumes: ["data-2:/var/lib/rabbitmq", "./secrets/raftmq-2:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    ports: ["127.0.0.1:8081:8080", "127.0.0.1:5681:5671"]
+    volumes:
+      - data-2:/var/lib/rabbitmq
+      - ./node.json:/etc/raftmq/node.json:ro
+      - { type: bind, source: ./secrets/raftmq-2, target: /tls, read_only: true, bind: { create_host_path: false } }
   raftmq-3:
     <<: *node
     environment:
       RAFTMQ_NODE_ID: "3"
-    ports: ["127.0.0.1:8082:8080", "127.0.0.1:5673:5671"]
-    volumes: ["data-3:/var/lib/rabbitmq", "./secrets/raftmq-3:/tls:ro", "./node.json:/etc/raftmq/node.json:ro"]
+    ports: ["127.0.0.1:8082:8080", "127.0.0.1:5691:5671"]
+    volumes:
+      - data-3:/var/lib/rabbitmq
+      - ./node.json:/etc/raftmq/node.json:ro
+      - { type: bind, source: ./secrets/raftmq-3, target: /tls, read_only: true, bind: { create_host_path: false } }
 
 volumes:
   data-1:

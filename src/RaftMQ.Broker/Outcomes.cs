@@ -168,7 +168,8 @@ public static class Outcomes
         Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\" is an ordinary queue") { Queue = queue },
         Refusal.NoSuchMessage => new Problem(Reason.NoSuchMessage) { Queue = queue },
         Refusal.MessageHeld => new Problem(Reason.MessageHeld) { Queue = queue },
-        Refusal.NotParked => Problem.Of(Reason.BadValue, "the message is not parked", "move or delete it instead"),
+        Refusal.NotParked => Problem.Of(
+            Reason.BadValue, "the message is not parked, and waits for no retry", "move or delete it instead"),
         Refusal.InvalidTarget => Problem.Of(
             Reason.BadValue, "the target is missing, exclusive or a stream, or has the time to live 0",
             "name another queue of this virtual host"),

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli;
@@ -36,9 +37,13 @@ internal static class ApiCommand
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var api = new ApiClient([arguments.GetRequiredValue(url)], login.Read(arguments), Console.Error.WriteLine)
+            ClientCredentials credentials = login.Read(arguments);
+
+            // The first user of a container has its queues in the container's virtual host.
+            string? usualHost = credentials.AssumedUser is null ? null : ClientVariables.Read("RABBITMQ_DEFAULT_VHOST");
+            using var api = new ApiClient([arguments.GetRequiredValue(url)], credentials, Console.Error.WriteLine)
             {
-                VirtualHost = inVirtualHost ? arguments.GetValue(host) : null,
+                VirtualHost = inVirtualHost ? arguments.GetValue(host) ?? usualHost : null,
             };
             return await act(new ApiCall(arguments, api, arguments.GetValue(json), cancellation));
         });

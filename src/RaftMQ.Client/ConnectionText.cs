@@ -19,6 +19,11 @@ public static class ConnectionText
             return $"the TLS handshake failed; if the node has no TLS, write http://; otherwise, {Question}";
         }
 
+        if (failure.HttpRequestError == HttpRequestError.NameResolutionError)
+        {
+            return $"the name {url.Host} cannot be resolved on this machine";
+        }
+
         bool isResponseWrong = failure.HttpRequestError is HttpRequestError.ResponseEnded or HttpRequestError.InvalidResponse;
         if (!isResponseWrong && failure.InnerException is not IOException)
         {

@@ -27,7 +27,7 @@ public enum MessageAction : byte
     /// <summary>Removes the message, as a purge does.</summary>
     Delete,
 
-    /// <summary>Makes a parked message ready again, as <see cref="RedriveQueue"/> does.</summary>
+    /// <summary>Makes a parked message ready again, as <see cref="RedriveQueue"/> does, or ends the delay of a retry.</summary>
     Redrive,
 
     /// <summary>Moves the message to the end of <see cref="ChangeMessage.Target"/>, without its failures and deaths.</summary>

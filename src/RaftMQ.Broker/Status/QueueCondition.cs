@@ -36,6 +36,14 @@ internal sealed record QueueCondition(
     private string? Repeated => Heads.Where(IsRepeated).Select(head => head.Message).ToArray() is [var message, ..]
         ? $"message {message.Entry}-{message.Offset} was delivered {message.DeliveryCount:N0} times" : null;
 
+    private string WhyEndless => Info.Settings switch
+    {
+        { MaxFailures: 0 } => "; the queue has no failure limit (max-failures)",
+        { CountedFailures: not FailureCounting.AllReturns } when Heads.Any(head => IsRepeated(head) && head.Message.Failures == 0)
+            => "; a requeue is delayed and counts as a failure only with the setting counted-failures all-returns",
+        _ => "",
+    };
+
     private string Who => Counts.Consumers == 1 ? "the only consumer"
         : Info.Settings.SingleActiveConsumer ? "the single active consumer" : $"each of the {Counts.Consumers} consumers";
 
@@ -92,7 +100,7 @@ internal sealed record QueueCondition(
         _ when Waiting > 0 && Statistics.IsAtLimit =>
             new("full", $"the queue is full with {Messages(Waiting)}, so each new message pushes one out"),
         _ when Rate(Figure.Accepted) > 0 => null,
-        _ when Repeated is not null => new("failing", $"{Repeated}, and none is accepted"),
+        _ when Repeated is not null => new("failing", $"{Repeated}, and none is accepted{WhyEndless}"),
         { Ready: > 0, Consumers: > 0 } when !HasTurnover => Naming(
             consumers, "at-prefetch",
             $"{Who} has used up its prefetch, and has not accepted a message lately, with {Messages(Counts.Ready)} ready"),

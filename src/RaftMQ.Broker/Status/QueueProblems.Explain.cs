@@ -72,7 +72,7 @@ public static partial class QueueProblems
     private static string? Blocked(string queue, QueueResponse info) =>
         info.Blocked == 0 ? null
         : $"{Plural.Of(info.Blocked, "message")} blocked by other messages of the same group (max-per-group "
-            + $"{SettingOf(info, "maxPerGroup")}); to see those: raftmq peek {queue} --state blocking";
+            + $"{SettingOf(info, "maxPerGroup")}); to see what blocks them: raftmq peek {queue} --state blocking";
 
     /// <summary>Why ready messages are not delivered: either no client receives, or the consumers are busy.</summary>
     private static string? Ready(string queue, QueueResponse info)

@@ -22,7 +22,7 @@ internal static class MessageCommand
             Of("delete", "Delete a message for good.", "", async (call, queue, handle) =>
                 call.Print(await call.Api.DeleteMessageAsync(queue, handle, call.Cancellation), "deleted")),
             move,
-            Of("redrive", "Make a parked message ready again, with 0 failures.", "", async (call, queue, handle) =>
+            Of("redrive", "Make a parked message ready again, or end the delay of a retry.", "", async (call, queue, handle) =>
                 call.Print(await call.Api.RedriveMessageAsync(queue, handle, call.Cancellation), "ready again")),
         };
     }

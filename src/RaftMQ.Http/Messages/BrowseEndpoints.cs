@@ -51,7 +51,7 @@ internal static class BrowseEndpoints
         BrokerSession session, string queue, string handle, IdempotencyKey key) =>
         ChangeAsync(session, queue, handle, MessageAction.Delete, key);
 
-    /// <summary>Make a parked message ready again, with 0 failures.</summary>
+    /// <summary>Make a parked message ready again, or end the delay of a retry.</summary>
     internal static Task<Ok<EmptyResponse>> RedriveMessageAsync(
         BrokerSession session, string queue, string handle, IdempotencyKey key) =>
         ChangeAsync(session, queue, handle, MessageAction.Redrive, key);

@@ -154,7 +154,7 @@ public enum Refusal : byte
     /// <summary>A client holds the message.</summary>
     MessageHeld,
 
-    /// <summary>Only a parked message can be redriven.</summary>
+    /// <summary>Only a message that is parked or waits for a retry can be redriven.</summary>
     NotParked,
 
     /// <summary>The target of a move does not exist, is exclusive, is a stream, or has the time to live 0.</summary>

@@ -46,7 +46,7 @@ internal sealed class Purging(
                 ? new() { Refusal = Refusal.NoSuchMessage }
             : stored.State == MessageState.Held ? new() { Refusal = Refusal.MessageHeld }
             : change.Action == MessageAction.Move ? Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost))
-            : change.Action == MessageAction.Redrive && stored.Holder != Holder.Parked ? new() { Refusal = Refusal.NotParked }
+            : change.Action == MessageAction.Redrive && stored.Holder != Holder.Parked ? RetryNow(queue, stored)
             : TryTreat(queue, stored, change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge) ? default
             : new() { Refusal = Refusal.TargetFull };
         if (result.Refusal != Refusal.None)
@@ -56,6 +56,19 @@ internal sealed class Purging(
 
         scope.Change(queue);
         return new RequestResult { Purged = new(queue.Id, 1) };
+    }
+
+    /// <summary>Ends the delay of a retry. The message keeps its failures, and its place in its group.</summary>
+    private RequestResult RetryNow(Queue queue, in StoredMessage stored)
+    {
+        if (stored is not { Holder: Holder.Delayed, Message.Failures: > 0 })
+        {
+            return new RequestResult { Refusal = Refusal.NotParked };
+        }
+
+        moves.Detach(queue, stored);
+        moves.Return(queue, stored.Position, stored.Message);
+        return default;
     }
 
     private RequestResult Move(Queue queue, in StoredMessage stored, QueueName targetName)

@@ -122,6 +122,8 @@ internal sealed record StartDefinitions
     private static CommandFailedException Unreadable(string path, Exception failure) => new(
         ExitCode.Configuration,
         $"the definitions in {path} cannot be read: "
-        + (failure is FileNotFoundException or DirectoryNotFoundException ? "there is no such file or folder" : failure.Message)
+        + (failure is FileNotFoundException or DirectoryNotFoundException ? "there is no such file or folder"
+            : failure is UnauthorizedAccessException ? $"the user {Environment.UserName} needs the permission to read them"
+            : failure.Message.TrimEnd('.'))
         + $"; {Setting.VariableOf(PathKey)} names another place, or \"{Settings.Off}\"");
 }

@@ -271,7 +271,10 @@ public sealed class ClusterTextTests
     public void Replacing_a_running_node_while_another_is_down_gets_a_warning()
     {
         ClusterReport before = ReportOf(1, [1, 1, 1]);
-        before = before with { Members = [.. before.Members.Select(each => each with { Connected = each.Node != 2 })] };
+        before = before with
+        {
+            Members = [.. before.Members.Select(each => each.Node == 2 ? each with { NewestClusterVersion = null } : each)],
+        };
 
         ClusterText.OtherIsDown(before, 3)!.ShouldContain("does not respond is 2");
         ClusterText.OtherIsDown(before, 2).ShouldBeNull();

@@ -47,6 +47,23 @@ public sealed class BrowseEndpointsTests : IAsyncLifetime
         (await _service.Get("/v1/queues")).Body.ShouldBe(before);
     }
 
+    [Fact]
+    public async Task A_redrive_ends_the_delay_of_a_retry_in_the_order_of_its_group_but_not_the_delay_of_a_publisher()
+    {
+        const string Queue = "/v1/queues/ordered";
+        await _service.Put(Queue, """{"maxPerGroup":1,"retryDelayMs":600000}""");
+        await _service.Post(
+            $"{Queue}/messages",
+            """{"messages":[{"body":"a","group":"g"},{"body":"b","group":"g"},{"body":"c","delayMs":600000}]}""");
+        string receipt = $"{(await _service.Post($"{Queue}/receive")).Json.GetProperty("messages")[0].GetProperty("receipt")}";
+        await _service.Post($"{Queue}/settle", $$"""{"outcome":"fail","receipts":["{{receipt}}"]}""");
+
+        (await _service.Post($"{Queue}/messages/4.0.1/redrive")).Status.ShouldBe(200);
+        (await _service.Post($"{Queue}/messages/4.0.3/redrive")).Status.ShouldBe(400);
+
+        BodiesOf(await _service.Post($"{Queue}/receive", """{"maxMessages":9}""")).ShouldBe("a");
+    }
+
     [Theory]
     [InlineData("c", "c")]
     [InlineData("n%3D7", "b")]

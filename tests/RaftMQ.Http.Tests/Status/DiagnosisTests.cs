@@ -66,7 +66,9 @@ public sealed class DiagnosisTests : IAsyncLifetime
             await _channel.BasicRejectAsync(await ReceiveAsync(), requeue: true, Token);
         }
 
-        (await DiagnoseAsync()).StartsWith("failing", StringComparison.Ordinal).ShouldBe(isFailing);
+        string diagnosis = await DiagnoseAsync();
+        diagnosis.StartsWith("failing", StringComparison.Ordinal).ShouldBe(isFailing);
+        diagnosis.Contains("no failure limit", StringComparison.Ordinal).ShouldBe(isFailing);
     }
 
     [Fact]

@@ -42,12 +42,10 @@ public sealed class DeployFileTests
         ServeConfiguration node = Serve(Texts(service["command"]), Read("compose/node.json"), environment);
 
         node.Self.Peer.Host.ShouldBe($"raftmq-{id}");
-        Texts(service["volumes"]).ShouldBe(
-        [
-            $"data-{id}:{Path.GetDirectoryName(node.DataFolder)}",
-            $"./secrets/raftmq-{id}:{node.TlsFolder}:ro",
-            $"./node.json:{ConfigurationPath}:ro",
-        ]);
+        JsonNode volumes = service["volumes"]!;
+        $"{volumes[0]}".ShouldBe($"data-{id}:{Path.GetDirectoryName(node.DataFolder)}");
+        $"{volumes[1]}".ShouldBe($"./node.json:{ConfigurationPath}:ro");
+        $"{volumes[2]!["source"]}:{volumes[2]!["target"]}".ShouldBe($"./secrets/raftmq-{id}:{node.TlsFolder}");
         Texts(service["ports"]).Select(port => port.Split(':')[^1]).ShouldBe(ClientPorts(node));
         HealthChecks.Names.ShouldContain(ToolCall.Parse(Texts(service["healthcheck"]!["test"])[1..]).Command);
         $"{service["image"]}".ShouldBe($"raftmq:{ProgramVersion.Number}");

@@ -192,6 +192,18 @@ internal sealed partial class ModelQueue
         RemoveConsumersWithoutMessages();
     }
 
+    /// <summary>Ends the delay of a message that has failed; false for any other message.</summary>
+    public bool TryRetryNow(ModelMessage message)
+    {
+        bool waits = message is { Holder: Holder.Delayed, Failures: > 0 };
+        if (waits)
+        {
+            EndHold(message);
+        }
+
+        return waits;
+    }
+
     private void EndHold(ModelMessage message)
     {
         UsedMs = Holder.IsReceive(message.Holder) ? engine.NowMs : UsedMs;

@@ -166,6 +166,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             _ when queue!.Settings.IsStream => Refusal.IsStream,
             _ when message is null => Refusal.NoSuchMessage,
             _ when !Holder.IsQueue(message.Holder) => Refusal.MessageHeld,
+            MessageAction.Redrive when queue.TryRetryNow(message) => Refusal.None,
             MessageAction.Redrive when message.Holder != Holder.Parked => Refusal.NotParked,
             MessageAction.Redrive when !queue.TryRedrive(message) => Refusal.TargetFull,
             MessageAction.Move when ofTarget != Refusal.None || target!.Settings.IsStream => Refusal.InvalidTarget,

@@ -47,7 +47,7 @@ export const moveMessage = (queue, { id, handle, body, deaths }) => ({
 export const redriveMessage = (queue, { id, handle }) => ({
     title: `Redrive message ${id}`,
     verb: 'Redrive',
-    text: 'It becomes ready again, with 0 failures.',
+    text: 'It becomes ready again now. A parked message begins with 0 failures.',
     takesKey: true,
     request: () => ({ method: 'POST', path: pathOf(queue, handle, '/redrive') }),
     command: () => raftmq('message redrive', [queue, handle], hostOption()),

@@ -22,6 +22,8 @@ const SEARCH_REFRESH_MS = 60_000;
 
 const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are read.' };
 
+const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 'delayed' && failures > 0);
+
 function MessageList({ name, messages, settings = {} }) {
     const button = (label, action, message, kind = '') => html`
         <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
@@ -31,7 +33,7 @@ function MessageList({ name, messages, settings = {} }) {
                 <li key=${message.handle}>
                     <${Message} message=${message} maxFailures=${settings.maxFailures}>
                         ${button('Download', downloadMessage, message)}
-                        ${message.state === 'parked' && button('Redrive', redriveMessage, message)}
+                        ${mayBeRedriven(message) && button('Redrive', redriveMessage, message)}
                         ${!settings.stream && button('Move', moveMessage, message)}
                         ${!settings.stream && button('Delete', deleteMessage, message, 'risky')}
                     <//>
