@@ -28,7 +28,7 @@ public sealed class PlaygroundPageTests
 
     [Fact]
     public async Task A_program_without_the_playground_says_how_to_get_it() =>
-        (await GetAsync("/playground", () => null)).Text.ShouldContain("-c Release");
+        (await GetAsync("/playground", () => null)).Text.ShouldContain("-p:Playground=true");
 
     private static MemoryStream Archive()
     {
