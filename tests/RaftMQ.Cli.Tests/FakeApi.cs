@@ -31,6 +31,9 @@ internal sealed class FakeApi : IDisposable
     /// <summary>The <c>Authorization</c> of each request.</summary>
     public ConcurrentQueue<string?> Logins { get; } = new();
 
+    /// <summary>Gets the path of a request without a prepared response, and returns the JSON, or null for 404.</summary>
+    public Func<string, Task<string?>> Fallback { get; set; } = _ => Task.FromResult<string?>(null);
+
     /// <summary>Prepares a response. The last response for a request is repeated.</summary>
     public FakeApi On(string request, string json, int status = 200)
     {
@@ -67,7 +70,8 @@ internal sealed class FakeApi : IDisposable
         Logins.Enqueue(context.Request.Headers["Authorization"]);
         _requests.Enqueue($"{request} {await reader.ReadToEndAsync()}".TrimEnd());
         (int status, string json) = !_responses.TryGetValue(request, out var responses)
-            ? (404, """{"title":"The path does not exist","status":404,"code":"not-found"}""")
+            ? await Fallback(context.Request.RawUrl!) is { } found ? (200, found)
+                : (404, """{"title":"The path does not exist","status":404,"code":"not-found"}""")
             : responses.Count > 1 && responses.TryDequeue(out (int, string) next) ? next : responses.First();
         context.Response.StatusCode = status;
         if (status == 503)

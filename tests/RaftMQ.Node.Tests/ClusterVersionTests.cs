@@ -32,4 +32,19 @@ public sealed class ClusterVersionTests
         wentBack.Status.Membership!.Version.ShouldBe(1);
         wentBack.Completion.IsCompleted.ShouldBeFalse();
     }
+
+    [Fact]
+    public async Task A_node_that_has_connected_with_an_incompatible_program_is_not_added()
+    {
+        await using var cluster =
+            new TestCluster(1, options => options with { Replica = options.Replica with { Understands = Older } });
+        RaftNode leader = cluster[await cluster.StartAllAsync()];
+        var stranger = new Member(new NodeId(2), 0, "mq2:7000", "mq2:8080");
+        var tooNew = new ClusterVersions(2, 3);
+
+        ((IPeerEvents)leader).OnStranger(stranger.Node, tooNew);
+        ChangeResult result = await leader.ChangeAsync(new MemberAddition(stranger), TestContext.Current.CancellationToken);
+
+        result.Reason.ShouldBe(new VersionNotSupported(stranger.Node, tooNew, Version: 1));
+    }
 }

@@ -194,6 +194,20 @@ public sealed class RaftNodeTests
         alone.Status.Phase.ShouldNotBe(NodePhase.Member);
     }
 
+    [Fact]
+    public async Task A_stopped_node_refuses_a_backup_a_change_and_a_read_of_messages()
+    {
+        await using var cluster = new TestCluster(1);
+        RaftNode node = cluster[await cluster.StartAllAsync()];
+
+        await node.StopAsync(handOver: false);
+
+        (await Should.ThrowAsync<BackupEndedException>(node.BackupAsync(Never).ToListAsync(Never).AsTask()))
+            .Outcome.ShouldBe(RequestOutcome.Stopping);
+        (await node.ChangeAsync(new LeadershipTransfer(null), Never)).Outcome.ShouldBe(ChangeOutcome.NotLeader);
+        (await node.ReadMessagesAsync(_ => [], isLocal: true, Never)).Outcome.ShouldBe(RequestOutcome.Stopping);
+    }
+
     private static Task<ReadResult<QueueInfo?>> ReadAsync(RaftNode node, string queue) =>
         node.ReadAsync(queues => queues.FindQueue(QueueName.Of(queue)), Never).AsTask();
 }

@@ -236,6 +236,20 @@ public sealed class StreamConsumerTests : ChannelTest
         (await RefusalAsync(Channel.BasicGetAsync("s", autoAck: true))).ShouldMatch("^405 .*use basic.consume");
     }
 
+    [Fact]
+    public async Task A_higher_prefetch_applies_to_a_running_consumer()
+    {
+        await AppendAsync(5);
+        await Channel.BasicQosAsync(0, 1, global: false);
+        await ConsumeAsync("s", "c", _first);
+        await WhenDeliveredAsync(1);
+
+        await Channel.BasicQosAsync(0, 3, global: false);
+
+        await WhenDeliveredAsync(3);
+        Delivered.ShouldBe(["c:0", "c:1", "c:2"]);
+    }
+
     private long StoredOffset() => Cluster.Queues
         .ReadAsync(state => state.FindStream(QueueName.Of("s"))!.Value.StoredOffsets.Values.SingleOrDefault(-1), default)
         .AsTask().Result.Value;

@@ -1,4 +1,6 @@
+using RaftMQ.Cli.Backups;
 using RaftMQ.Cli.Tests.Inspect;
+using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Transfer;
 using RaftMQ.Testing.Processes;
 
@@ -106,6 +108,14 @@ public sealed class NewDataFolderTests : IDisposable
         error.ShouldEndWith(
             $"; nothing was written to {New}: take another member's folder, or a backup (raftmq restore); raftmq inspect "
             + $"{_old.Path} shows every damaged place\n");
+    }
+
+    [Fact]
+    public void A_full_disk_gets_other_advice_than_a_failed_disk()
+    {
+        NewDataFolder.WriteFailed("backup", "data", new DiskFullException("No space.")).Message
+            .ShouldStartWith("backup could not be written to data: No space; free some space");
+        NewDataFolder.WriteFailed("backup", "data", new IOException("I/O error")).Message.ShouldContain("check the disk");
     }
 
     public void Dispose()

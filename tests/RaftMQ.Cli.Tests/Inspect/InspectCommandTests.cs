@@ -232,5 +232,15 @@ public sealed class InspectCommandTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Damage_is_listed_between_the_entries()
+    {
+        _folder.FlipBit(NodeFolder.Segment, (3 * 4_096) + 60);
+
+        (_, string output, _) = await NodeFolder.Inspect(_folder.Path, "--entries");
+
+        output.ShouldMatch(@"\n +\d +1  .*\n +damage in 0000000001.wal at offset .*\n +\d +1  command");
+    }
+
     public void Dispose() => _folder.Dispose();
 }

@@ -326,6 +326,51 @@ public sealed class MigrationTests : IAsyncLifetime
             .Message.ShouldContain("another broker");
     }
 
+    [Fact]
+    public async Task Messages_move_over_TLS_between_brokers_with_different_authorities()
+    {
+        await _source.FillAsync("jobs", ["a"]);
+        (TestAuthority ofSource, TestAuthority ofTarget) = (new(), new());
+        using var from = new TlsProxy(_source.Cluster.PortOf(1), ofSource.Node());
+        using var to = new TlsProxy(_target.Cluster.PortOf(1), ofTarget.Node());
+        using var fromCa = new ConfigurationFile(ofSource.Certificate.ExportCertificatePem());
+        using var toCa = new ConfigurationFile(ofTarget.Certificate.ExportCertificatePem());
+
+        (int code, _, string error) = await Shell.RunAsync(
+            "migrate", "--from", $"amqps://localhost:{from.Port}", "--from", _source.HttpUrl, "--from-ca", fromCa.Path,
+            "--to", $"amqps://localhost:{to.Port}", "--to", _target.HttpUrl, "--to-ca", toCa.Path);
+
+        code.ShouldBe(0, error);
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a"]);
+    }
+
+    [Theory]
+    [InlineData(503, true)]
+    [InlineData(403, false)]
+    public async Task A_move_continues_after_a_failure_of_the_target_but_not_after_a_refusal(int status, bool continues)
+    {
+        await _source.FillAsync("jobs", ["a"]);
+        await _target.FillAsync("jobs", []);
+        using FakeApi api = new FakeApi().On("GET /v1/queues/jobs?vhost=%2F", """{"code":"not-permitted"}""", status)
+            .On("GET /v1/queues/jobs?vhost=%2F", $"{await _target.GetAsync("v1/queues/jobs")}");
+        api.Fallback = async path => (await _target.GetAsync(path))?.ToJsonString();
+        await using var source =
+            new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, _source.HttpUrl], user => user));
+        await using var target = new RemoteBroker(BrokerAddress.Parse("--to", [_target.AmqpUrl, api.Url], user => user));
+        await Task.WhenAll(source.FindAsync(null, Cancelled), target.FindAsync(null, Cancelled));
+        var queue = new ListedQueue(new() { ["vhost"] = "/", ["name"] = "jobs" });
+        var move = new QueueMove(new(source, target, MaxMessageBytes: 100, Cancelled), queue, "/", isNative: false);
+
+        await move.PassAsync(TimeSpan.MaxValue);
+        move.Problem.ShouldNotBeNull();
+        move.IsInterrupted.ShouldBe(continues);
+        await move.PassAsync(TimeSpan.MaxValue);
+
+        (move.Problem is null).ShouldBe(continues);
+        (await _source.CountAsync("jobs", "ready")).ShouldBe(continues ? 0 : 1);
+        (await _target.CountAsync("jobs", "ready")).ShouldBe(continues ? 1 : 0);
+    }
+
     /// <summary>Creates the queue "jobs". The first letter of a body is its group.</summary>
     private static async Task FillGroupsAsync(TestBroker broker, string settings, string[] bodies)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using RaftMQ.Storage.Transfer;
 using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Hosting;
@@ -39,6 +40,21 @@ public sealed class FolderOwnerTests : NodeProcessTestBase
         (await EndOf(node)).ShouldBe(3, said);
         said.TrimEnd().Split('\n')[^1]
             .ShouldEndWith($"install -d -o {Environment.UserName} -m 700 {Path.Combine(file.Folder, "data")}");
+    }
+
+    [Fact]
+    public async Task A_restore_into_a_folder_without_permission_is_refused()
+    {
+        ConfigurationFile backup = FileOf("");
+        File.WriteAllBytes(backup.Path, [.. BackupFile.Head()]);
+        string folder = Directory.CreateDirectory(Path.Combine(backup.Folder, "data"), UnixFileMode.None).FullName;
+
+        Process restore = StartWithoutPrivileges("restore", backup.Path, "--data", folder);
+        string said = await restore.StandardError.ReadToEndAsync(Cancelled);
+        Directory.Delete(folder);
+
+        (await EndOf(restore)).ShouldBe(3, said);
+        said.ShouldContain($"this user may not read and write the folder {folder}");
     }
 
     /// <summary>Drops all capabilities (capabilities(7)), because file modes do not restrict root.</summary>

@@ -224,6 +224,19 @@ public sealed class HistoryTests : IAsyncLifetime
         (await Http.Get("/api/queues?disable_stats=true&enable_queue_totals=true")).Json[1].Show(paths).ShouldBe("jobs 5 - -");
     }
 
+    [Fact]
+    public async Task A_list_with_too_many_samples_is_refused()
+    {
+        await Task.WhenAll(
+            Enumerable.Range(1, 599).Select(i => SubmitAsync(new DeclareQueue(QueueName.Of($"q{i}"), QueueSettings.Default))));
+
+        Reply refused = await Http.Get("/api/queues?lengths_age=86400&lengths_incr=5");
+
+        refused.Status.ShouldBe(400);
+        refused.Body.ShouldContain("600 items with 173 samples each");
+        (await Http.Get("/api/queues?lengths_age=60&lengths_incr=5")).Status.ShouldBe(200);
+    }
+
     private async Task SampleAsync()
     {
         await _node.Access.History.SampleAsync();

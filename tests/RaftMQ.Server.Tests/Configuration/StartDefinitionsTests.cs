@@ -1,0 +1,20 @@
+using RaftMQ.Contracts;
+using RaftMQ.Server.Configuration;
+
+namespace RaftMQ.Server.Tests.Configuration;
+
+/// <summary>The definitions that a node imports at its start.</summary>
+public sealed class StartDefinitionsTests
+{
+    [Fact]
+    public void A_missing_file_ends_the_start_and_names_the_setting()
+    {
+        var definitions = new StartDefinitions { Location = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()) };
+
+        CommandFailedException failure = Should.Throw<CommandFailedException>(() => definitions.Find([]));
+
+        failure.ExitCode.ShouldBe(ExitCode.Configuration);
+        failure.Message.ShouldContain(
+            $"{definitions.Location} cannot be read: there is no such file or folder; RAFTMQ_DEFINITIONS");
+    }
+}

@@ -1,0 +1,36 @@
+using System.Text.Json.Nodes;
+using RaftMQ.Server.Logging;
+
+namespace RaftMQ.Server.Tests.Logging;
+
+/// <summary>These tests run alone, because they replace the standard error of the process.</summary>
+[CollectionDefinition(nameof(StandardErrorTests), DisableParallelization = true)]
+[Collection(nameof(StandardErrorTests))]
+public sealed class StandardErrorTests : IDisposable
+{
+    private readonly TextWriter _original = Console.Error;
+
+    [Fact]
+    public async Task The_notice_of_a_lost_line_has_the_format_of_the_log()
+    {
+        using var output = new FailingWriter();
+        Console.SetError(output);
+        using IDisposable logs = Logs.Create(LogFormat.Json);
+
+        await Console.Error.WriteAsync("lost");
+        await Console.Error.WriteAsync("next");
+
+        await Eventually.TrueAsync(() => output.First is not null, () => "nothing was written");
+        JsonNode notice = JsonNode.Parse(output.First!)!;
+        $"{notice["level"]} {notice["event"]} {notice["message"]}".ShouldStartWith("warn LinesLost lost lines: 1;");
+    }
+
+    public void Dispose() => Console.SetError(_original);
+
+    private sealed class FailingWriter : StringWriter
+    {
+        public string? First { get; private set; }
+
+        public override void Write(string? value) => First ??= value == "lost" ? throw new IOException("disk full") : value;
+    }
+}
