@@ -32,6 +32,12 @@ public sealed record NodeEnd(NodeEndReason Reason, string Message)
     public EntryFailedException? FailedEntry { get; init; }
 
     /// <summary>
+    /// Whether the damage hides the members, and <see cref="NodeOptions.Members"/> lists too few for a repair. A new start with
+    /// all members may repair the node.
+    /// </summary>
+    public bool LacksMembers { get; init; }
+
+    /// <summary>
     /// Describes a node that ends because its operating system user may not access the data folder or a file in it. This happens,
     /// for example, after the node was once started as root.
     /// </summary>

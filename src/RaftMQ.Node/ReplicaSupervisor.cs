@@ -102,14 +102,14 @@ internal sealed class ReplicaSupervisor(
         }
         catch (StorageDamagedException damage)
         {
-            SetAside(damage);
-            end = null;
+            end = SetAside(damage);
         }
 
         return end ?? (host?.IsStopping == true ? new NodeEnd(NodeEndReason.Stopped, "stopped") : null);
     }
 
-    private void SetAside(StorageDamagedException damage)
+    /// <returns>Why the node ends; null if the folder was set aside.</returns>
+    private NodeEnd? SetAside(StorageDamagedException damage)
     {
         _repairs = status.Current.Phase == NodePhase.Member ? 1 : _repairs + 1;
         if (status.Current.Membership is { } members)
@@ -130,13 +130,19 @@ internal sealed class ReplicaSupervisor(
             : DamagedFolder.SetAside(files, _options.Node, _options.ForReplica(), _options.ForRecovery(), damage.Message);
         if (refusal is not null)
         {
-            throw new StorageDamagedException(
+            return new NodeEnd(
+                NodeEndReason.DataRefused,
                 $"{damage.Message}. The node did not repair itself: {refusal}. Nothing was changed. "
                 + "If a majority of the other nodes is running, empty this folder and start the node: "
-                + "it receives all data again");
+                + "it receives all data again")
+            {
+                LacksMembers = status.Current.Membership is null
+                    && _options is { AutomaticRepair: true, Members.Count: < DamagedFolder.MinMembers },
+            };
         }
 
         Log.SetAside(logger, _options.Node.Value, damage.Message);
+        return null;
     }
 
     private void Introduce(ReplicaHost host)

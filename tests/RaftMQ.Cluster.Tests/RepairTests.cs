@@ -45,8 +45,10 @@ public sealed class RepairTests
     /// <summary>
     /// The configuration file names only the node itself. The log contains the other members, but the log is damaged.
     /// </summary>
-    [Fact(Explicit = true)]
-    public async Task A_joined_node_with_a_damaged_folder_is_restored_by_the_others()
+    [Theory(Explicit = true)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_joined_node_with_a_damaged_folder_is_restored_by_the_others(bool isJoinAddressDown)
     {
         using var cluster = new ServeCluster(4, initialMembers: 3, wal: FrequentSnapshots, timeouts: ServeCluster.LongTimeouts);
         for (int id = 1; id <= 3; id++)
@@ -64,7 +66,16 @@ public sealed class RepairTests
         cluster.Kill(4);
         Array.ForEach(FilesOf(cluster, 4, "*.snapshot"), Damage);
 
-        cluster.Start(4);
+        if (isJoinAddressDown)
+        {
+            cluster.Kill(1);
+            RaftMqProcess waiting = cluster.Start(4);
+            await Eventually.TrueAsync(
+                () => waiting.Output.Contains("the data folder is damaged; asking", StringComparison.Ordinal), cluster.Outputs);
+            FilesOf(cluster, 4, "aside.*").ShouldBeEmpty();
+        }
+
+        cluster.Start(isJoinAddressDown ? 1 : 4);
 
         await RequireHealedAsync(cluster, joined, before);
         await RequireAllThereAsync(joined);

@@ -84,25 +84,14 @@ internal static partial class ServeCommand
         };
         await using NodeCertificates? certificates =
             configuration.TlsFolder is { } folder ? new NodeCertificates(folder, configuration.TlsPublicFolder, logger) : null;
-        NodePlan? joining = null;
+        JoiningNode? joining = configuration.Join is { } member ? new(member, logger, stop) : null;
         await (supervised ? RunNodeAsync() : AddressWait.RunAsync(RunNodeAsync, logger, stop));
         return ExitCode.Ok.Value;
 
         async Task RunNodeAsync()
         {
             NodePlan plan = (await PlanAsync(configuration)).SecuredBy(certificates) with { UsePages = usePages };
-            if (configuration.Join is { } cluster)
-            {
-                joining ??= await JoiningNode.AskAsync(plan, cluster, logger, stop);
-                if (joining is null)
-                {
-                    return;
-                }
-
-                plan = joining.ListeningAs(plan);
-            }
-
-            await NodeProcess.RunAsync(plan, logs, stop);
+            await (joining?.RunAsync(plan, logs) ?? NodeProcess.RunAsync(plan, logs, stop));
         }
     }
 

@@ -3,6 +3,7 @@ using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
@@ -11,81 +12,99 @@ using RaftMQ.Transport;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Starts a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and members,
-/// and waits until a member responds. A node with data has the id and the members in its log. That node also asks, in case its
-/// log is damaged, but starts anyway if no member responds within a short timeout. A folder of another cluster is refused.
+/// Runs a node that joins a running cluster, or has joined before. A node without data asks the cluster for its id and members,
+/// and waits until a member responds. A node with data has both in its log, so it asks only briefly. It waits only if the log
+/// turns out to be damaged. A folder of another cluster is refused.
 /// </summary>
-internal static partial class JoiningNode
+/// <param name="url">The client address of a member.</param>
+internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal stop)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a node with data waits for a response.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Asks the cluster for its members.</summary>
-    /// <param name="url">The client address of a member.</param>
-    /// <param name="stop">Ends the wait.</param>
-    /// <exception cref="CommandFailedException">The folder belongs to another cluster.</exception>
-    /// <returns>
-    /// The plan with the members of the cluster. The plan is unchanged if the node has data and the cluster does not respond.
-    /// Null if the node was asked to stop.
-    /// </returns>
-    public static async Task<NodePlan?> AskAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
+    /// <summary>The plan after the cluster has responded. A repeated start does not ask again.</summary>
+    private NodePlan? _informed;
+
+    /// <summary>Asks the cluster for its members, and runs the node until it ends or is asked to stop.</summary>
+    /// <exception cref="CommandFailedException">The folder belongs to another cluster, or the node has failed.</exception>
+    public async Task RunAsync(NodePlan plan, ILoggerFactory logs)
     {
-        ServerIdentity? identity;
-        try
+        if (ClusterOf(plan.DataFolder) is not { } mine)
         {
-            identity = IdentityFile.Read(new PhysicalFileSystem(plan.DataFolder));
+            // The start fails with the same error, and explains it.
+            _informed = plan;
         }
-        catch (Exception other) when (
-            other is StorageDamagedException or StorageRefusedException or IOException or UnauthorizedAccessException)
+        else if (!mine.IsSet)
         {
-            // Continue with the unchanged plan. The start of the node fails with the same error, and the error is explained
-            // there.
-            return plan;
+            _informed ??= await KeepAskingAsync(plan, "empty", report => Join(plan, report));
+        }
+        else if ((_informed ??= await AskBrieflyAsync(plan, mine)) is null)
+        {
+            try
+            {
+                await NodeProcess.RunAsync(plan, logs, stop);
+            }
+            catch (CommandFailedException failure) when (failure.Data[nameof(NodeEnd.LacksMembers)] is true)
+            {
+                LogDamaged(logger, failure.Message);
+                _informed = await KeepAskingAsync(plan, "damaged", report => Rejoin(plan, mine, report));
+            }
         }
 
-        return identity is { Cluster: { IsSet: true } mine } ? await AskAgainAsync(plan, url, mine, logger)
-            : await AskFirstAsync(plan, url, logger, stop);
+        if (_informed is not null)
+        {
+            await NodeProcess.RunAsync(_informed.ListeningAs(plan), logs, stop);
+        }
     }
 
-    private static async Task<NodePlan> AskAgainAsync(NodePlan plan, Uri url, ClusterId mine, ILogger logger)
+    /// <returns><see cref="ClusterId.None"/> for a folder without data; null if the folder cannot be read.</returns>
+    private static ClusterId? ClusterOf(string folder)
     {
-        using ApiClient cluster = ClientOf(plan, url, logger);
-        using var timeout = new CancellationTokenSource(ResponseTimeout);
-        ClusterReport report;
         try
         {
-            report = await cluster.GetClusterAsync(timeout.Token);
+            return IdentityFile.Read(new PhysicalFileSystem(folder))?.Cluster ?? ClusterId.None;
         }
-        catch (Exception silent) when (silent is CommandFailedException or OperationCanceledException)
+        catch (Exception failure) when (
+            failure is StorageDamagedException or StorageRefusedException or IOException or UnauthorizedAccessException)
         {
-            return plan;
+            return null;
         }
+    }
 
-        if (report.Cluster is { } theirs && theirs != mine.ToString())
+    /// <returns>Null without a usable response.</returns>
+    private async Task<NodePlan?> AskBrieflyAsync(NodePlan plan, ClusterId mine)
+    {
+        using ApiClient cluster = ClientOf(plan);
+        using var timeout = new CancellationTokenSource(ResponseTimeout);
+        try
+        {
+            return (await TryAskAsync(cluster, report => Rejoin(plan, mine, report), timeout.Token)).Informed;
+        }
+        catch (Exception failure) when (
+            failure is OperationCanceledException || (failure as CommandFailedException)?.ExitCode == ExitCode.AccessRefused)
+        {
+            return null;
+        }
+    }
+
+    private NodePlan Rejoin(NodePlan plan, ClusterId mine, ClusterReport report)
+    {
+        if (report.Cluster != mine.ToString())
         {
             throw new CommandFailedException(
                 ExitCode.DataRefused,
                 $"the data folder {plan.DataFolder} belongs to cluster {mine}, and {url.GetLeftPart(UriPartial.Authority)} to "
-                + $"cluster {theirs}; "
-                + "to join that one, start with an empty folder; to go on with this one, start without --join and the key "
-                    + "\"join\"");
+                + $"cluster {report.Cluster}; to join that one, start with an empty folder; "
+                + "to go on with this one, start without --join and the key \"join\"");
         }
 
-        try
-        {
-            return report.Cluster is not null && report.Members.Any(member => member.Node == plan.Node.Node.Value)
-                ? Among(plan, report) : plan;
-        }
-        catch (Exception odd) when (odd is FormatException or OverflowException or ArgumentException)
-        {
-            return plan;
-        }
+        return report.Members.Any(member => member.Node == plan.Node.Node.Value) ? Among(plan, report) : plan;
     }
 
-    private static ApiClient ClientOf(NodePlan plan, Uri url, ILogger logger, params IEnumerable<Uri> others) =>
-        new([.. others.Prepend(url).Distinct()], CredentialsOf(plan, url), text => LogHeard(logger, text))
+    private ApiClient ClientOf(NodePlan plan, params IEnumerable<Uri> others) =>
+        new([.. others.Prepend(url).Distinct()], CredentialsOf(plan), text => LogHeard(logger, text))
         {
             Advice = "name another node of the cluster with --join if it does not come",
         };
@@ -95,7 +114,7 @@ internal static partial class JoiningNode
     /// the token in the environment.
     /// </summary>
     /// <exception cref="CommandFailedException">The environment is invalid.</exception>
-    private static ClientCredentials CredentialsOf(NodePlan plan, Uri url)
+    private ClientCredentials CredentialsOf(NodePlan plan)
     {
         if (plan.Certificates?.Node is not { } node || url.Scheme != Uri.UriSchemeHttps)
         {
@@ -113,16 +132,17 @@ internal static partial class JoiningNode
         return new ClientCredentials { Certificate = node.Own, Authorities = authorities };
     }
 
-    private static async Task<NodePlan?> AskFirstAsync(NodePlan plan, Uri url, ILogger logger, StopSignal stop)
+    /// <returns>Null if the node was asked to stop.</returns>
+    private async Task<NodePlan?> KeepAskingAsync(NodePlan plan, string folderState, Func<ClusterReport, NodePlan> inform)
     {
         // The member at the URL may be the one that this node replaces.
         IEnumerable<Uri> others = plan.Node.Members.Where(member => member.Node != plan.Node.Node)
             .Select(member => Uri.TryCreate($"{url.Scheme}://{member.ClientAddress}", UriKind.Absolute, out Uri? at) ? at : url);
-        using ApiClient cluster = ClientOf(plan, url, logger, others);
+        using ApiClient cluster = ClientOf(plan, others);
         string? said = null;
         while (!stop.Requested.IsCompleted)
         {
-            Task<(NodePlan? Joining, string Problem)> asking = TryAskAsync(plan, cluster, url, logger);
+            Task<(NodePlan? Informed, string Problem)> asking = TryAskAsync(cluster, inform, CancellationToken.None);
             await Task.WhenAny(stop.Requested, asking);
             if (stop.Requested.IsCompleted)
             {
@@ -138,7 +158,7 @@ internal static partial class JoiningNode
             if (problem != said)
             {
                 said = problem;
-                LogWaiting(logger, url, problem);
+                LogWaiting(logger, folderState, url, problem);
             }
 
             await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));
@@ -147,15 +167,16 @@ internal static partial class JoiningNode
         return null;
     }
 
-    private static async Task<(NodePlan? Joining, string Problem)> TryAskAsync(
-        NodePlan plan, ApiClient cluster, Uri url, ILogger logger)
+    private static async Task<(NodePlan? Informed, string Problem)> TryAskAsync(
+        ApiClient cluster, Func<ClusterReport, NodePlan> inform, CancellationToken cancellation)
     {
         try
         {
-            ClusterReport report = await cluster.GetClusterAsync(CancellationToken.None);
-            return report.Cluster is null ? (null, "it has not been created yet") : (Join(plan, report, url, logger), "");
+            ClusterReport report = await cluster.GetClusterAsync(cancellation);
+            return report.Cluster is null ? (null, "it has not been created yet") : (inform(report), "");
         }
-        catch (CommandFailedException failure) when (failure.ExitCode != ExitCode.AccessRefused)
+        catch (CommandFailedException failure) when (
+            failure.ExitCode != ExitCode.AccessRefused && failure.ExitCode != ExitCode.DataRefused)
         {
             // A refused login is not retried, because the cluster would block this address.
             return (null, failure.Message);
@@ -166,7 +187,7 @@ internal static partial class JoiningNode
         }
     }
 
-    private static NodePlan Join(NodePlan plan, ClusterReport report, Uri url, ILogger logger)
+    private NodePlan Join(NodePlan plan, ClusterReport report)
     {
         NodePlan joining = Among(plan, report);
         joining = joining with { Node = joining.Node with { Joins = ClusterId.Parse(report.Cluster!) } };
@@ -209,8 +230,13 @@ internal static partial class JoiningNode
 
     [LoggerMessage(
         Level = LogLevel.Information, EventName = "JoinWaiting",
-        Message = "the data folder is empty; asking {Url} for the cluster to join: {Why}")]
-    private static partial void LogWaiting(ILogger logger, Uri url, string why);
+        Message = "the data folder is {Folder}; asking {Url} for the cluster to join: {Why}")]
+    private static partial void LogWaiting(ILogger logger, string folder, Uri url, string why);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "JoinDamaged",
+        Message = "the node knows no other members, and tries the repair again when its join address responds: {Why}")]
+    private static partial void LogDamaged(ILogger logger, string why);
 
     [LoggerMessage(
         Level = LogLevel.Warning, EventName = "JoinHeard", Message = "looking for the members of the cluster to join: {What}")]
