@@ -134,8 +134,8 @@ public readonly record struct Message : IPageValue
     /// <summary>The failures and flags, for snapshots.</summary>
     internal uint FailuresAndFlags => ((uint)Failures << FlagBits) | (uint)Flags;
 
-    /// <summary>Why the message was dead-lettered. Valid only for a waiting dead letter.</summary>
-    internal DeathReason Reason => (DeathReason)((int)(Flags & Flag.Reason) >> ReasonShift) + 1;
+    /// <summary>Why the message was dead-lettered. Valid only for a waiting dead letter or a parked message.</summary>
+    public DeathReason Reason => (DeathReason)((int)(Flags & Flag.Reason) >> ReasonShift) + 1;
 
     /// <summary>The message's own time to live, counted from <see cref="PublishedMs"/>, in milliseconds; null for none.</summary>
     internal long? TimeToLiveMs => BodyWord <= MaxSize ? null : (long)(BodyWord >> SizeBits) - 1;

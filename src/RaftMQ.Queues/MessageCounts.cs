@@ -26,6 +26,9 @@ public readonly record struct MessageCounts
     /// <summary>Messages whose delay has not ended.</summary>
     public long Delayed { get; init; }
 
+    /// <summary>The part of <see cref="Delayed"/> that consists of dead letters that wait for their target.</summary>
+    public long DeadLetters { get; init; }
+
     /// <summary>Messages that wait for other messages of their group.</summary>
     public long Blocked { get; init; }
 
@@ -36,7 +39,7 @@ public readonly record struct MessageCounts
     public long Total => Ready + Held + Delayed + Blocked + Parked;
 
     /// <summary>The messages as RabbitMQ's tools see them: blocked messages are ready.</summary>
-    public Depth Depth => new(Ready + Blocked, Held, Parked) { Blocked = Blocked, Delayed = Delayed };
+    public Depth Depth => new(Ready + Blocked, Held, Parked) { Blocked = Blocked, Delayed = Delayed, DeadLetters = DeadLetters };
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }
@@ -60,6 +63,7 @@ public readonly record struct MessageCounts
         InStreams = InStreams + other.InStreams,
         Held = Held + other.Held,
         Delayed = Delayed + other.Delayed,
+        DeadLetters = DeadLetters + other.DeadLetters,
         Blocked = Blocked + other.Blocked,
         Parked = Parked + other.Parked,
         Bytes = Bytes + other.Bytes,

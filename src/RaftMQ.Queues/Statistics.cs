@@ -67,17 +67,21 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
     /// <summary>The part of <see cref="Ready"/> that waits for its group. Only set for numbers of messages.</summary>
     public long Blocked { get; init; }
 
-    /// <summary>The delayed messages, which <see cref="Total"/> leaves out. Only set for numbers of messages.</summary>
+    /// <summary>The delayed messages, including <see cref="DeadLetters"/>. Only set for numbers of messages.</summary>
     public long Delayed { get; init; }
 
-    /// <summary>The sum of the three states.</summary>
-    public long Total => Ready + Held + Parked;
+    /// <summary>The amount for dead letters that wait for their target.</summary>
+    public long DeadLetters { get; init; }
+
+    /// <summary>The sum of the three states and the waiting dead letters. Other delayed messages do not count.</summary>
+    public long Total => Ready + Held + Parked + DeadLetters;
 
     /// <summary>The sum for each state.</summary>
     public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked)
     {
         Blocked = Blocked + other.Blocked,
         Delayed = Delayed + other.Delayed,
+        DeadLetters = DeadLetters + other.DeadLetters,
     };
 }
 

@@ -24,7 +24,7 @@ start_rabbit() {
     HOME=$data RABBITMQ_NODENAME=conformance@localhost RABBITMQ_DIST_PORT=$distribution \
         RABBITMQ_CONFIG_FILE=$data/rabbitmq.conf RABBITMQ_ENABLED_PLUGINS_FILE=$data/plugins \
         RABBITMQ_MNESIA_BASE=$data/data RABBITMQ_LOG_BASE=$data/log \
-        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="$erlang -rabbit stream_tick_interval 1000" \
+        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="$erlang -rabbit stream_tick_interval 1000 quorum_tick_interval 1000" \
         setsid rabbitmq-server >"$data/output" 2>&1 </dev/null &
     servers+=("-$!")
     disown

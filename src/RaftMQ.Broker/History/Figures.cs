@@ -3,7 +3,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Broker.History;
 
 /// <summary>
-/// A number that the history records. All figures except the five lengths are counters. The figures that most subjects have come
+/// A number that the history records. All figures except the six lengths are counters. The figures that most subjects have come
 /// first, because a sample does not store zeros at its end.
 /// </summary>
 public enum Figure
@@ -14,7 +14,7 @@ public enum Figure
     /// <summary>Messages that entered a queue. A message counts once for each of its queues.</summary>
     Enqueued,
 
-    /// <summary>The length: ready, held and parked messages.</summary>
+    /// <summary>The length; see <see cref="Depth.Total"/>.</summary>
     Messages,
 
     /// <summary>The ready messages.</summary>
@@ -52,6 +52,9 @@ public enum Figure
 
     /// <summary>See <see cref="Depth.Blocked"/>.</summary>
     Blocked,
+
+    /// <summary>See <see cref="Depth.Parked"/>.</summary>
+    Parked,
 
     /// <summary>See <see cref="HostCounters.Dropped"/>.</summary>
     Dropped,
@@ -145,7 +148,7 @@ internal readonly struct Figures
             (Figure.Acknowledged, accepted - deliveries.AutoAccepted), (Figure.Pushed, deliveries.Pushed),
             (Figure.PushedAutoAck, deliveries.PushedAutoAck), (Figure.Pulled, deliveries.Pulled),
             (Figure.PulledAutoAck, deliveries.PulledAutoAck), (Figure.Redelivered, deliveries.Redelivered),
-            (Figure.Delayed, messages.Delayed), (Figure.Blocked, messages.Blocked),
+            (Figure.Delayed, messages.Delayed), (Figure.Blocked, messages.Blocked), (Figure.Parked, messages.Parked),
             (Figure.Published, host.Published), (Figure.Dropped, host.Dropped), (Figure.Returned, host.Returned),
             (Figure.QueuesCreated, host.QueuesCreated), (Figure.QueuesDeleted, host.QueuesDeleted));
 }

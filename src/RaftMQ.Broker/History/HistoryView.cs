@@ -123,7 +123,7 @@ public sealed class Trend
             Figures[] parts = [.. _parts.Select(part => Samples.At(part.Series!, moment)!.Value)];
             var totals = new StateTotals(
                 Sum(Figure.Ready) - Sum(Figure.Blocked), Sum(Figure.Held), Sum(Figure.Delayed), Sum(Figure.Blocked),
-                Sum(Figure.Messages) - Sum(Figure.Ready) - Sum(Figure.Held));
+                Sum(Figure.Parked));
             points.Add(new HistoryPoint(
                 moment.UnixMs, totals,
                 previous is null ? null : new(Rate(Figure.Enqueued), Rate(Figure.Delivered), Rate(Figure.Accepted))));

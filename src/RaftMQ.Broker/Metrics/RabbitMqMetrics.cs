@@ -16,7 +16,7 @@ internal sealed class RabbitMqMetrics(MessageTotals totals, NodeMonitor monitor,
     /// <summary>The gauges of a queue, without the prefix of their endpoint.</summary>
     private static readonly (string Name, string Help, Func<MessageCounts, long> Of)[] _ofQueue =
     [
-        ("queue_messages", "Ready, unacknowledged and parked messages", counts => counts.Depth.Total),
+        ("queue_messages", "Ready, unacknowledged and parked messages, and waiting dead letters", counts => counts.Depth.Total),
         ("queue_messages_ready", "Messages that wait for their delivery", counts => counts.Depth.Ready),
         ("queue_messages_unacked", "Messages that were delivered and are not settled", counts => counts.Held),
         ("queue_consumers", "Consumers of the queues", counts => counts.Consumers),

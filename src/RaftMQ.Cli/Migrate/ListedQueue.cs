@@ -26,13 +26,14 @@ internal sealed class ListedQueue(JsonObject json)
     public bool RefusesGet => IsQuorum && HasSingleConsumer;
 
     /// <summary>The ready, unacknowledged and parked messages; null if the source has no count.</summary>
-    public long? Messages { get; } = Count(json["messages"]);
+    public long? Messages { get; } = Count(json["messages"]) - (Count(json["messages_dlx"]) ?? 0);
 
     public long? Ready { get; } = Count(json["messages_ready"]);
 
     public long Unacknowledged { get; } = Count(json["messages_unacknowledged"]) ?? 0;
 
-    public long Delayed { get; } = Count(json["messages_delayed"]) ?? 0;
+    /// <summary>Includes the dead letters that wait for their target. A queue of RabbitMQ delays only those.</summary>
+    public long Delayed { get; } = Count(json["messages_delayed"] ?? json["messages_dlx"]) ?? 0;
 
     /// <summary>The part of <see cref="Ready"/> that waits for earlier messages of its groups.</summary>
     public long Blocked { get; } = Count(json["messages_blocked"]) ?? 0;

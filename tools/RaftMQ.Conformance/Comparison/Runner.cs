@@ -31,8 +31,8 @@ internal static class Runner
     private static readonly TimeSpan AllowedAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How old RabbitMQ's statistics can be: a quorum queue reports every 5 s, and <c>scripts/conformance</c> has the reports
-    /// collected every second.
+    /// How old RabbitMQ's statistics can be on a busy machine. The counts of a quorum queue can be two ticks late, and
+    /// <c>scripts/conformance</c> sets the tick and the collection of the reports to one second.
     /// </summary>
     private static readonly TimeSpan StatisticsDelay = TimeSpan.FromSeconds(7);
 

@@ -50,6 +50,7 @@ internal static class StatisticsJson
         Trend trend = history.Of(statistics);
         query.AddLengths(json, trend);
         json["messages_delayed"] = queue.Queue.Delayed;
+        json["messages_dlx"] = statistics.Messages.DeadLetters;
         json["messages_blocked"] = queue.Queue.Blocked;
         json["messages_parked"] = statistics.Messages.Parked;
         if (query.IsDisabled)
@@ -57,7 +58,8 @@ internal static class StatisticsJson
             return json;
         }
 
-        json["consumers"] = queue.Queue.Subscribed;
+        // As in RabbitMQ, a quorum queue counts a cancelled consumer and a basic.get until their messages are settled.
+        json["consumers"] = queue.Queue.Settings.Type == QueueType.Quorum ? queue.Queue.Consumers : queue.Queue.Subscribed;
         json["consumer_capacity"] = statistics.HasFreeConsumer ? 1 : 0;
         json["consumer_utilisation"] = statistics.HasFreeConsumer ? 1 : 0;
         json["memory"] = statistics.MemoryBytes;
