@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Net.Security;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
@@ -28,37 +26,10 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
     public void Use(ListenOptions listen)
     {
         listen.Use(next => connections.Bound(next, connection => MarkAsync(connection, next)));
-        listen.Use(RespondToClearText);
-        tls.Use(listen, SslApplicationProtocol.Http11);
+        tls.Use(listen, SslApplicationProtocol.Http11, UseHttps);
         listen.Use(next => connection =>
             connection.Features.Get<OverLimit>() is null ? next(connection) : connections.RefuseAsync(connection));
     }
-
-    /// <summary>
-    /// Middleware that tells a client without TLS to use https://. The first byte identifies such a client: an HTTP method begins
-    /// with a letter, and a TLS record does not.
-    /// </summary>
-    private static ConnectionDelegate RespondToClearText(ConnectionDelegate next) => async connection =>
-    {
-        try
-        {
-            using var timeout = new CancellationTokenSource(ClientTls.HandshakeTimeout);
-            ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
-            bool isTls = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first) && !char.IsAsciiLetter((char)first);
-            connection.Transport.Input.AdvanceTo(isTls ? read.Buffer.Start : read.Buffer.End);
-            if (!isTls)
-            {
-                await connection.Transport.Output.WriteAsync(first == 0 ? default : UseHttps, timeout.Token);
-                return;
-            }
-        }
-        catch (Exception gone) when (gone is OperationCanceledException or IOException)
-        {
-            return;
-        }
-
-        await next(connection);
-    };
 
     private async Task MarkAsync(ConnectionContext connection, ConnectionDelegate next)
     {

@@ -1,3 +1,6 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
@@ -20,11 +23,20 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly LogLimiter _limiter = new();
+    private readonly LogLimiter _clearTextLimiter = new();
 
     /// <summary>Adds TLS to a port.</summary>
     /// <param name="protocol">The ALPN name of the protocol (RFC 7301). It matters only for clients that use ALPN.</param>
-    public void Use(ListenOptions listen, SslApplicationProtocol protocol)
+    /// <param name="toClearText">The response to a client without TLS.</param>
+    public void Use(ListenOptions listen, SslApplicationProtocol protocol, ReadOnlyMemory<byte> toClearText = default)
     {
+        listen.Use(next => async connection =>
+        {
+            if (await BeginsWithTlsAsync(connection, toClearText))
+            {
+                await next(connection);
+            }
+        });
         listen.Use(CloseUnreadableHello);
         listen.UseHttps(new TlsHandshakeCallbackOptions
         {
@@ -64,6 +76,35 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         // The client chooses the name, and MatchesHostname throws for an invalid name.
         bool Matches(CertificateSet set) =>
             Uri.CheckHostName(serverName) == UriHostNameType.Dns && set.Own.TargetCertificate.MatchesHostname(serverName);
+    }
+
+    /// <summary>Refuses a client without TLS. HTTP and AMQP begin with a letter, and a TLS record does not.</summary>
+    private async Task<bool> BeginsWithTlsAsync(ConnectionContext connection, ReadOnlyMemory<byte> toClearText)
+    {
+        try
+        {
+            using var timeout = new CancellationTokenSource(HandshakeTimeout);
+            ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
+            bool hasByte = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first);
+            if (!char.IsAsciiLetter((char)first))
+            {
+                connection.Transport.Input.AdvanceTo(read.Buffer.Start);
+                return hasByte;
+            }
+
+            if (_clearTextLimiter.MayLog(out int suppressed))
+            {
+                LogClearText(logger, connection.RemoteEndPoint, connection.LocalEndPoint, suppressed);
+            }
+
+            connection.Transport.Input.AdvanceTo(read.Buffer.End);
+            await connection.Transport.Output.WriteAsync(toClearText, timeout.Token);
+            return false;
+        }
+        catch (Exception gone) when (gone is OperationCanceledException or IOException)
+        {
+            return false;
+        }
     }
 
     private SslServerAuthenticationOptions OptionsFor(TlsHandshakeCallbackContext handshake, SslApplicationProtocol protocol)
@@ -128,7 +169,13 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
         Level = LogLevel.Warning, EventName = "ClientCertificateRefused",
         Message = "refused a client at {Remote}: its certificate {Problem}; `raftmq secure client` creates a valid one "
             + "({Suppressed} similar lines were left out before this one)")]
-    private static partial void LogRefused(ILogger logger, System.Net.EndPoint? remote, string problem, int suppressed);
+    private static partial void LogRefused(ILogger logger, EndPoint? remote, string problem, int suppressed);
+
+    [LoggerMessage(
+        Level = LogLevel.Warning, EventName = "ClearTextRefused",
+        Message = "refused a client at {Remote}: it sent clear text to the TLS port {Local}; use amqps:// or https:// "
+            + "({Suppressed} similar lines were left out before this one)")]
+    private static partial void LogClearText(ILogger logger, EndPoint? remote, EndPoint? local, int suppressed);
 
     private sealed class HandshakeDone;
 }

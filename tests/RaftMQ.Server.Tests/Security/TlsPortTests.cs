@@ -34,6 +34,7 @@ public sealed class TlsPortTests : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("raftmq-test-").FullName;
     private readonly TestAuthority _authority = new();
     private readonly TestAuthority _public = new();
+    private readonly RecordedLog _log = new();
     private NodeCertificates? _certificates;
     private ClientListener? _listener;
 
@@ -111,6 +112,7 @@ public sealed class TlsPortTests : IAsyncDisposable
 
         response.StatusCode.ShouldBe(HttpStatusCode.BadRequest);
         (await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).ShouldContain("https://");
+        _log.Lines.ShouldHaveSingleItem().ShouldContain("clear text to the TLS port");
     }
 
     [Fact]
@@ -155,7 +157,7 @@ public sealed class TlsPortTests : IAsyncDisposable
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, AnyPort, UsesTls: true)],
             connections, app => app.Run(RespondAsync), NullLoggerFactory.Instance,
-            security: new PortSecurity(Plan.SecuredBy(_certificates), NullLogger.Instance));
+            security: new PortSecurity(Plan.SecuredBy(_certificates), _log));
         return connections;
 
         static Task RespondAsync(HttpContext context) => context.Response.WriteAsync(
