@@ -15,6 +15,10 @@ internal static class ClusterFiles
     public const string Admin = "admin";
     public const string AdminVariables = "admin.env";
 
+    /// <summary>The condition of <see cref="CanConfigure"/>, for users.</summary>
+    public static readonly string Requirement =
+        $"that needs at most {Membership.MaxVoters} nodes, whose first names are no wildcards";
+
     /// <summary>Whether the hosts can be the addresses of one cluster. Otherwise they get only certificates.</summary>
     public static bool CanConfigure(string[] hosts) => hosts.Length <= Membership.MaxVoters && hosts.All(IsAddress);
 

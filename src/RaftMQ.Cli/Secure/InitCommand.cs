@@ -143,7 +143,8 @@ internal static class InitCommand
         string variables = Path.Combine(secrets.Root, ClusterFiles.AdminVariables);
         (string start, string login) = File.Exists(variables)
             ? ("sudo raftmq install --move DIR (in a container, mount it instead)", $". {variables}")
-            : ("raftmq serve --config FILE --tls-folder DIR", $"--certificate {secrets.ClientFolder(ClusterFiles.Admin)}");
+            : ($"raftmq serve --config FILE --tls-folder DIR (there is no {NodeFile.Name}: {ClusterFiles.Requirement})",
+                $"--certificate {secrets.ClientFolder(ClusterFiles.Admin)}");
         var json = new JsonObject
         {
             ["user"] = ClusterFiles.Admin,

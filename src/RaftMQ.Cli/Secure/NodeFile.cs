@@ -1,6 +1,5 @@
-using System.Text.Encodings.Web;
+using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 
@@ -10,12 +9,6 @@ namespace RaftMQ.Cli.Secure;
 internal sealed record NodeFile(string Folder, string Text, ServeConfiguration Configuration)
 {
     public const string Name = "node.json";
-
-    private static readonly JsonDocumentOptions Input =
-        new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
-
-    private static readonly JsonSerializerOptions Output =
-        new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Reads and checks the file in a folder; null if there is none.</summary>
     /// <exception cref="CommandFailedException">A node would refuse the file.</exception>
@@ -36,24 +29,53 @@ internal sealed record NodeFile(string Folder, string Text, ServeConfiguration C
 
     /// <summary>Returns the text for a new node. Its paths are those of <c>raftmq install</c>.</summary>
     public static string TextOf(long id, IEnumerable<MemberAddresses> members, Uri? join) => WithMembers(
-        $$"""{"nodeId": {{id}}, "dataFolder": "/var/lib/raftmq", "tls": {"folder": "tls"}, "amqpListen": "[::]:5671"}""",
+        $$"""
+        {
+          "nodeId": {{id}},
+          "dataFolder": "/var/lib/raftmq",
+          "tls": {"folder": "tls"},
+          "amqpListen": "[::]:5671"
+        }
+
+        """,
         members, join);
 
-    /// <summary>Returns the text with other members. Comments are kept only if nothing changes.</summary>
+    /// <summary>Returns the text with other members. Comments outside the two values stay.</summary>
     public string TextWith(IReadOnlyList<MemberAddresses> members, Uri? join) =>
         members.SequenceEqual(Configuration.Members) && join == Configuration.Join ? Text : WithMembers(Text, members, join);
 
     private static string WithMembers(string text, IEnumerable<MemberAddresses> members, Uri? join)
     {
-        JsonObject file = JsonNode.Parse(text, documentOptions: Input)!.AsObject();
-        file[Settings.Members] = new JsonArray([.. members.Select(member =>
-            new JsonObject { ["node"] = member.Id, ["client"] = $"{member.Client}", ["peer"] = $"{member.Peer}" })]);
-        file.Remove("join");
-        if (join is not null)
+        IEnumerable<string> lines = members.Select(member =>
+            $$"""    {"node": {{member.Id}}, "client": "{{member.Client}}", "peer": "{{member.Peer}}"}""");
+        text = With(text, Settings.Members, $"[\n{string.Join(",\n", lines)}\n  ]");
+        return With(text, "join", join is null ? null : $"\"{join.Scheme}://{join.Host}:{join.Port}\"");
+    }
+
+    /// <summary>Replaces or appends one value in the text of a JSON object that is not empty. Null removes the key.</summary>
+    private static string With(string text, string key, string? value)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(text);
+        var reader = new Utf8JsonReader(bytes, new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        int end = 0;
+        reader.Read();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            file["join"] = $"{join.Scheme}://{join.Host}:{join.Port}";
+            bool isKey = reader.ValueTextEquals(key);
+            int name = (int)reader.TokenStartIndex;
+            reader.Read();
+            int start = (int)reader.TokenStartIndex;
+            reader.Skip();
+            end = (int)reader.BytesConsumed;
+            if (isKey)
+            {
+                reader.Read();
+                return value is null ? Part(..name) + Part((int)reader.TokenStartIndex..) : Part(..start) + value + Part(end..);
+            }
         }
 
-        return file.ToJsonString(Output) + "\n";
+        return value is null ? text : $"{Part(..end)},\n  \"{key}\": {value}{Part(end..)}";
+
+        string Part(Range range) => Encoding.UTF8.GetString(bytes.AsSpan(range));
     }
 }

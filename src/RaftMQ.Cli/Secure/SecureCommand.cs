@@ -81,7 +81,8 @@ internal static class SecureCommand
         command.SetAction(arguments => Run(arguments.GetRequiredValue(secrets), () =>
         {
             var folder = new SecretsFolder(arguments.GetRequiredValue(secrets));
-            string host = HostsOf(arguments.GetRequiredValue(node))[0];
+            string host = HostsOf(arguments.GetRequiredValue(node)) is [var only] ? only
+                : throw new CommandFailedException(ExitCode.Configuration, "name one node, and only by its first name");
             string kept = ClusterFiles.Remove(folder, host);
             Console.Out.WriteLine($"{host} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
             Console.Out.WriteLine($"to undo this: mv {kept} {folder.NodeFolder(host)} && raftmq secure node {host}");

@@ -62,6 +62,8 @@ public sealed class SecureCommandTests : IDisposable
     {
         await RunAsync($"init mq1 fd00::2,mq2 mq3 --password-file {PasswordFile}");
         ConfigurationOf("mq3").Members.ShouldBe(MembersReader.Parse("1=mq1,2=[fd00::2],3=mq3"));
+        string edited = Path.Combine(Secrets, "fd00__2", "node.json");
+        File.WriteAllText(edited, File.ReadAllText(edited).Insert(1, " // Zürich"));
 
         await RunAsync("remove mq3");
         (await RunAsync("node mq4")).Output.ShouldContain("raftmq cluster add 4 --client mq4:8080 --peer mq4:7001");
@@ -70,6 +72,7 @@ public sealed class SecureCommandTests : IDisposable
         (ServeConfiguration old, ServeConfiguration added) = (ConfigurationOf("fd00__2"), ConfigurationOf("mq4"));
         old.Members.ShouldBe(MembersReader.Parse("2=[fd00::2],4=mq4"));
         added.Members.ShouldBe(old.Members);
+        File.ReadAllText(edited).ShouldStartWith("{ // Zürich\n");
         (old.Join, added.Join).ShouldBe((null, new Uri("https://[fd00::2]:8080")));
         File.ReadAllLines(Path.Combine(Secrets, "admin.env")).ShouldBe(
         [
@@ -77,6 +80,9 @@ public sealed class SecureCommandTests : IDisposable
             $"export RAFTMQ_CERTIFICATE='{Secrets}/clients/admin'",
             $"export RAFTMQ_CA='{Secrets}/authority/ca.crt'",
         ]);
+
+        await RunAsync("remove fd00::2");
+        ConfigurationOf("mq4").Join.ShouldBeNull();
     }
 
     [Theory]
@@ -89,6 +95,7 @@ public sealed class SecureCommandTests : IDisposable
     [InlineData("init mq1 --json", "is shown only on a terminal")]
     [InlineData("init mq1 --password-file /dev/stdout", "/dev/stdout exists")]
     [InlineData("init mq1 --password-file /no/such/folder", "/no/such/folder cannot be written")]
+    [InlineData("remove mq1,mq2", "name one node")]
     [InlineData("node mq1", "authority/ca.key is missing")]
     [InlineData("client raftmq-node", "is the name of all nodes")]
     [InlineData("client ../x", "begins with a letter or digit")]
