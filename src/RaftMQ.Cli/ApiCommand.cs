@@ -24,9 +24,13 @@ internal static class ApiCommand
     /// <param name="inVirtualHost">Whether the command has the option <c>--vhost</c>.</param>
     public static Command Runs(this Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost = true)
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<bool> json = SharedOptions.Json();
-        var host = new Option<string>("--vhost") { Description = "Virtual host. [default: /]", HelpName = "NAME" };
+        var host = new Option<string>("--vhost")
+        {
+            Description = "Virtual host. [default: /, or that of the container]",
+            HelpName = "NAME",
+        };
         command.Add(url);
         command.Add(json);
         if (inVirtualHost)
@@ -41,7 +45,7 @@ internal static class ApiCommand
 
             // The first user of a container has its queues in the container's virtual host.
             string? usualHost = credentials.AssumedUser is null ? null : ClientVariables.Read("RABBITMQ_DEFAULT_VHOST");
-            using var api = new ApiClient([arguments.GetRequiredValue(url)], credentials, Console.Error.WriteLine)
+            using var api = new ApiClient(arguments.GetRequiredValue(url), credentials, Console.Error.WriteLine)
             {
                 VirtualHost = inVirtualHost ? arguments.GetValue(host) ?? usualHost : null,
             };

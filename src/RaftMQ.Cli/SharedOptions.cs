@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using System.Net;
-using System.Net.Sockets;
 using RaftMQ.Broker;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
@@ -95,15 +93,6 @@ internal static class SharedOptions
         },
     };
 
-    /// <summary><c>--url URL</c></summary>
-    public static Option<Uri> Url() => new("--url")
-    {
-        Description = $"Client address of any node of the cluster (or {ClientVariables.Url}).",
-        HelpName = "URL",
-        DefaultValueFactory = _ => FirstListening(UrlsWithoutOption()),
-        CustomParser = result => UrlOf(result.Tokens[0].Value, result),
-    };
-
     /// <summary><c>--url URL</c>, which may be repeated.</summary>
     public static Option<Uri[]> Urls() => new("--url")
     {
@@ -152,24 +141,6 @@ internal static class SharedOptions
         catch (FormatException wrong)
         {
             throw new CommandFailedException(ExitCode.Configuration, wrong.Message);
-        }
-    }
-
-    /// <summary>The first node that accepts a connection soon. If none does, the first node gets the full timeout.</summary>
-    private static Uri FirstListening(Uri[] nodes) => nodes.Length == 1 ? nodes[0] : Array.Find(nodes, IsListening) ?? nodes[0];
-
-    private static bool IsListening(Uri node)
-    {
-        try
-        {
-            // On Linux, the send timeout also limits a connect (socket(7)).
-            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { SendTimeout = 2_000 };
-            socket.Connect(Dns.GetHostAddresses(node.IdnHost).FirstOrDefault(IPAddress.None), node.Port);
-            return true;
-        }
-        catch (Exception failure) when (failure is SocketException or ArgumentException)
-        {
-            return false;
         }
     }
 

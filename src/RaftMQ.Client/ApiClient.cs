@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using RaftMQ.Client.Login;
@@ -11,8 +12,8 @@ namespace RaftMQ.Client;
 /// and retries; the other parts have one method for each request. An instance serves one caller at a time.
 /// </summary>
 /// <param name="nodes">
-/// The client addresses of one or more nodes. Requests go to the first node. Only the overview and the requests about the cluster
-/// also try the others.
+/// The client addresses of one or more nodes. Requests go to the node of <see cref="ChooseNodeAsync"/>. The overview and the
+/// requests about the cluster also fail over later.
 /// </param>
 /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
 public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
@@ -28,6 +29,8 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     /// <summary>The nodes that have responded at least once. Only requests to these nodes are retried.</summary>
     private readonly HashSet<Uri> _responded = [];
 
+    private Uri? _chosen = nodes is [var only] ? only : null;
+
     /// <summary>The virtual host of all requests; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
 
@@ -42,7 +45,25 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     /// text.
     /// </summary>
     /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
-    public void RequirePrivate() => credentials.RequirePrivate(nodes[0]);
+    public void RequirePrivate() => Array.ForEach([.. nodes], credentials.RequirePrivate);
+
+    /// <summary>Returns the first node that is ready, or else the first that responds, or else the first. Chooses once.</summary>
+    public async Task<Uri> ChooseNodeAsync(CancellationToken cancellation)
+    {
+        var probe = new ApiRequest(HttpMethod.Get, "/healthz/ready") { Timeout = SkipTimeout };
+        for (int i = 0; _chosen is null && i < nodes.Count; i++)
+        {
+            ApiReply reply = await SendOnceAsync(nodes[i], probe, cancellation);
+            if (reply.Status == HttpStatusCode.OK)
+            {
+                return _chosen = nodes[i];
+            }
+
+            report(reply.Status is null ? reply.Problem : $"{AuthorityOf(nodes[i])} is not ready");
+        }
+
+        return _chosen ??= nodes.FirstOrDefault(_responded.Contains) ?? nodes[0];
+    }
 
     /// <inheritdoc/>
     public void Dispose()
@@ -53,11 +74,11 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         }
     }
 
-    /// <summary>Sends a request to the first node, and retries while that is safe and can help.</summary>
+    /// <summary>Sends a request to the chosen node, and retries while that is safe and can help.</summary>
     internal async Task<ApiReply<T>> SendAsync<T>(ApiRequest request, CancellationToken cancellation)
         where T : class
     {
-        Uri node = nodes[0];
+        Uri node = await ChooseNodeAsync(cancellation);
         long began = Stopwatch.GetTimestamp();
         return new ApiReply<T>(await RetryAsync(
             async () => WithAdvice(await SendOnceAsync(node, request, cancellation), node),
@@ -166,7 +187,8 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     {
         string host = VirtualHost is null ? ""
             : $"{(request.Path.Contains('?') ? '&' : '?')}vhost={Uri.EscapeDataString(VirtualHost)}";
-        string path = request.IsManagement ? $"/api/{request.Path}" : $"/v1/{request.Path}{host}";
+        string path = request.Path.StartsWith('/') ? request.Path
+            : request.IsManagement ? $"/api/{request.Path}" : $"/v1/{request.Path}{host}";
         var message = new HttpRequestMessage(request.Method, new Uri(node, path));
         if (request.Body is { } body)
         {

@@ -3,7 +3,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client;
 
 /// <summary>A request to a node.</summary>
-/// <param name="Path">The path below <c>/v1/</c> with its query, percent-encoded.</param>
+/// <param name="Path">The path below <c>/v1/</c> with its query, percent-encoded. A leading slash means the root.</param>
 /// <param name="Body">The JSON of the body; null for no body.</param>
 internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory<byte>? Body = null)
 {

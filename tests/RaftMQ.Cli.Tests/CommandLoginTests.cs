@@ -21,13 +21,16 @@ public sealed class CommandLoginTests
     }
 
     [Fact]
-    public async Task A_node_of_the_variable_that_is_down_is_skipped()
+    public async Task Nodes_of_the_variable_that_are_down_or_not_ready_are_skipped()
     {
-        using var node = new FakeApi();
+        using FakeApi cutOff = new FakeApi().On("GET /healthz/ready", "{}", 503);
+        using FakeApi ready = new FakeApi().On("GET /healthz/ready", "{}").On("GET /v1/vhosts", NoHosts);
 
-        await Shell.RunWithAsync([$"RAFTMQ_URL=http://127.0.0.1:1,{node.Url}"], "queue", "list");
+        (int code, _, string error) =
+            await Shell.RunWithAsync([$"RAFTMQ_URL=http://127.0.0.1:1,{cutOff.Url},{ready.Url}"], "vhost", "list");
 
-        node.Logins.ShouldHaveSingleItem();
+        code.ShouldBe(0, error);
+        error.ShouldMatch(@"^cannot connect to http://127\.0\.0\.1:1: .*\n.* is not ready\n$");
     }
 
     [Theory]

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Client;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
@@ -12,7 +13,7 @@ internal static class BackupCommand
 {
     public static Command Build()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         var file = new Argument<string>("FILE")
         {
             Description = "The backup file to create. An existing file is not overwritten.",
@@ -41,7 +42,7 @@ internal static class BackupCommand
             ExitCode.Configuration, $"{source.GivenBy} gives a passphrase, but --encrypt is missing; use both or neither");
 
     private static async Task<int> RunAsync(
-        Uri url, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)
+        Uri[] nodes, ClientCredentials credentials, string path, PassphraseSource? source, CancellationToken cancellation)
     {
         if (File.Exists(path) || Directory.Exists(path))
         {
@@ -51,7 +52,8 @@ internal static class BackupCommand
 
         string? passphrase = source?.ReadNew();
         using UnfinishedFile file = Begin(path);
-        using var download = new BackupDownload(url, credentials);
+        using var api = new ApiClient(nodes, credentials, Console.Error.WriteLine);
+        using var download = new BackupDownload(await api.ChooseNodeAsync(cancellation), credentials);
         try
         {
             long bytes = passphrase is null ? await download.ToAsync(file.Content, cancellation)

@@ -30,7 +30,7 @@ internal static class ClusterCommand
 
     private static CommandWithExample Status()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         var command = new CommandWithExample(
             "status", "Show the members and the leader.", "raftmq cluster status --url http://127.0.0.1:8081") { url };
         return Runs(command, url, async (cluster, arguments, cancellation) =>
@@ -42,7 +42,7 @@ internal static class ClusterCommand
 
     private static CommandWithExample Add()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
@@ -63,7 +63,7 @@ internal static class ClusterCommand
 
     private static CommandWithExample Remove()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<int> wait = SharedOptions.Wait();
         Argument<uint> node = SharedOptions.Node("NODE", "The node to remove.");
         var command = new CommandWithExample(
@@ -75,13 +75,13 @@ internal static class ClusterCommand
             string done = ClusterText.Removed(await cluster.Api.GetClusterAsync(deadline, cancellation), leaves);
             await cluster.Api.RemoveMemberAsync(leaves, deadline, cancellation);
             await cluster.UntilAsync(report => ClusterText.Departure(report, leaves), deadline, cancellation, done);
-            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url)[0], leaves);
         });
     }
 
     private static CommandWithExample Replace()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Option<int> wait = SharedOptions.Wait();
@@ -106,13 +106,13 @@ internal static class ClusterCommand
             await cluster.UntilAsync(
                 report => ClusterText.Arrival(report, newcomer, HowToStart) ?? ClusterText.Departure(report, leaves),
                 deadline, cancellation, done, undo: $"raftmq cluster remove {newcomer}");
-            await WarnOfCertificateAsync(arguments.GetRequiredValue(url), leaves);
+            await WarnOfCertificateAsync(arguments.GetRequiredValue(url)[0], leaves);
         });
     }
 
     private static CommandWithExample Move()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<string> client = Client();
         Option<string> peer = Peer();
         Argument<uint> node = SharedOptions.Node("NODE", "The node whose addresses change.");
@@ -133,7 +133,7 @@ internal static class ClusterCommand
 
     private static CommandWithExample Transfer()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Argument<uint> node = SharedOptions.Node("NODE", "The new leader. Without it, the voter with the longest log.");
         node.Arity = ArgumentArity.ZeroOrOne;
         var command = new CommandWithExample(
@@ -149,7 +149,7 @@ internal static class ClusterCommand
 
     private static CommandWithExample Limits()
     {
-        Option<Uri> url = SharedOptions.Url();
+        Option<Uri[]> url = SharedOptions.Urls();
         Option<Dictionary<string, long>> set = LimitOption.Build();
         var command = new CommandWithExample(
             "limits", "Show or change the limits of the cluster.",
@@ -169,7 +169,7 @@ internal static class ClusterCommand
 
     /// <summary>Adds the shared options, and sets the action of the command.</summary>
     private static CommandWithExample Runs(
-        CommandWithExample command, Option<Uri> url, Func<ClusterCall, ParseResult, CancellationToken, Task> act)
+        CommandWithExample command, Option<Uri[]> url, Func<ClusterCall, ParseResult, CancellationToken, Task> act)
     {
         Option<bool> json = SharedOptions.Json();
         command.Add(json);
@@ -177,7 +177,7 @@ internal static class ClusterCommand
         command.SetAction(async (arguments, cancellation) =>
         {
             using var cluster = new ClusterCall(
-                [arguments.GetRequiredValue(url)], "name another node with --url", login: login.Read(arguments))
+                arguments.GetRequiredValue(url), "name another node with --url", login: login.Read(arguments))
             {
                 PrintsJson = arguments.GetValue(json),
             };
