@@ -9,6 +9,16 @@ public static class QueueArguments
 {
     private const string TypeArgument = QueueDeclaration.TypeArgument;
 
+    private static readonly HashSet<string> _withEffect =
+        [TypeArgument, .. SettingTable.Rows.SelectMany(row => row.Keys).Select(key => key.Argument)];
+
+    /// <summary>The names of the arguments that no setting reads.</summary>
+    public static string[] WithoutEffect(FieldTable arguments)
+    {
+        List<Field> written = [.. arguments];
+        return [.. written.Select(field => $"{new Utf8Text(field.Name)}").Except(_withEffect)];
+    }
+
     /// <summary>Reads a declaration. Adds the queue type to the arguments if missing, as RabbitMQ does.</summary>
     /// <param name="flags">AMQP's flags. The owner is the session id for an exclusive queue, otherwise 0.</param>
     /// <param name="defaultType">The default queue type of the virtual host.</param>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using RaftMQ.Broker.Status;
@@ -65,6 +66,16 @@ public sealed partial class BrokerSession
         QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default) =>
         await ExecuteAsync(new ChangeMessage(queue, handle, action, target), $"{queue}", key);
 
+    private static string? WhyParked(StoredMessage stored) => stored.State != MessageState.Parked ? null
+        : stored.Message.Reason switch
+        {
+            DeathReason.Expired => "has expired",
+            DeathReason.Rejected => "was rejected",
+            DeathReason.Failures => "has failed too often",
+            DeathReason.QueueFull => "did not fit into the queue",
+            _ => throw new UnreachableException("Two bits have only four values."),
+        };
+
     private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
@@ -78,7 +89,8 @@ public sealed partial class BrokerSession
             await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
         return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
             : [.. messages.Select((message, place) => new PeekedMessage(
-                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null, blocking?[place].Why))];
+                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
+                blocking?[place].Why ?? WhyParked(found[place])))];
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -101,7 +113,7 @@ public sealed partial class BrokerSession
 
 /// <summary>A message that stays in its queue, with its holder.</summary>
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
-/// <param name="Why">For <see cref="MessageState.Blocking"/>: why the message still blocks its group.</param>
+/// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group.</param>
 public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why)
 {
     /// <summary>Names the message in a request that changes it.</summary>

@@ -48,7 +48,8 @@ public sealed partial class BrokerSession
     /// password is accepted, the audit log records that.
     /// </summary>
     /// <returns>Whether the user is new.</returns>
-    public async Task<bool> SetUserAsync(string name, UserChanges changes, UserCondition condition = UserCondition.Always)
+    public async Task<bool> SetUserAsync(
+        string name, UserChanges changes, UserCondition condition = UserCondition.Always, Action? onPasswordReplaced = null)
     {
         // Hashing is expensive, so check the permission first.
         await Caller.RequireAsync(UserRole.Admin, Aborted);
@@ -74,6 +75,11 @@ public sealed partial class BrokerSession
         if (set.PasswordHash is not null && changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
             _broker.Audit.RecordShortPassword(name);
+        }
+
+        if (set.PasswordHash is not null && former is not null && !replacesGuest)
+        {
+            onPasswordReplaced?.Invoke();
         }
 
         return isNew;

@@ -34,7 +34,7 @@ public static partial class QueueProblems
             Full(facts.Argument, info),
             Policy(facts),
         ];
-        return findings.Prepend(info.Diagnosis?.Text).OfType<string>().Distinct();
+        return findings.Prepend(info.Diagnosis?.Text).Append(IdleArguments(info)).OfType<string>().Distinct();
     }
 
     /// <summary>Where the settings send dead letters: to a queue, to an exchange, or nowhere.</summary>
@@ -115,7 +115,7 @@ public static partial class QueueProblems
             + $"raftmq peek {queue} --state parked; when the cause is fixed: raftmq queue redrive {queue}";
 
     /// <summary>
-    /// Lists the possible causes for parked messages, given the queue's settings. The API does not report the actual cause.
+    /// Lists the possible causes for parked messages, given the queue's settings. A peek shows the cause for each message.
     /// </summary>
     private static string WhyParked(QueueResponse info) => DeadLetterTargetOf(info) switch
     {
@@ -168,6 +168,10 @@ public static partial class QueueProblems
         info.Diagnosis?.State != "full" ? null
         : $"to make room, receive messages, or raise the limit: raftmq queue set {queue} "
             + $"--{(IsFullOfBytes(info) || SettingOf(info, "maxMessages") is null ? "max-bytes" : "max-messages")} N";
+
+    private static string? IdleArguments(QueueResponse info) =>
+        info.Diagnosis?.IdleArguments is not { } names ? null
+        : $"these arguments have no effect: {string.Join(", ", names)}; they are mistyped, or only tune RabbitMQ";
 
     private static string? Policy(QueueFacts facts) =>
         facts.Policy is not { } policy ? null

@@ -76,7 +76,8 @@ internal static class PeekCommand
             ("failures", message => $"{message.Failures}"),
             ("offset", message => message.Offset is { } offset ? $"{offset}" : null),
             ("group", message => message.Group),
-            ("state", message => message.Why is null ? null : message.State),
+            ("state", message => message.Why is null || message.State == "parked" ? null : message.State),
+            ("why", message => message.State == "parked" ? message.Why : null),
             ("body", message => message.Body ?? message.BodyBase64),
         ];
         columns = Array.FindAll(columns, column => messages.Any(message => column.Cell(message) is not null));

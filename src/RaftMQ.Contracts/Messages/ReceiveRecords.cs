@@ -106,7 +106,7 @@ public sealed record PeekedMessageResponse : MessageResponse
     /// <summary>The group of the message, in a queue with groups.</summary>
     public string? Group { get; init; }
 
-    /// <summary>With state=blocking: why the message still blocks its group, in words for people.</summary>
+    /// <summary>Why the message is parked, or with state=blocking why it blocks its group. In words for people.</summary>
     public string? Why { get; init; }
 
     /// <summary>The offset of the message, in a stream.</summary>

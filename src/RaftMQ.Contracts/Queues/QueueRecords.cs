@@ -76,6 +76,9 @@ public sealed record QueueDiagnosis(
 
     /// <summary>"argument" or "policy" for each setting that is not left to its default. Missing in a list of queues.</summary>
     public IReadOnlyDictionary<string, string>? Origins { get; init; }
+
+    /// <summary>The arguments that have no effect, such as mistyped ones. Missing if there are none, and in a list.</summary>
+    public IReadOnlyList<string>? IdleArguments { get; init; }
 }
 
 /// <summary>One page of queues.</summary>

@@ -11,9 +11,6 @@ namespace RaftMQ.Http.Management;
 /// <summary><c>/api/queues</c></summary>
 internal sealed class QueueRoutes(HttpService service)
 {
-    private static readonly HashSet<string> _argumentsWithEffect =
-        [QueueDeclaration.TypeArgument, .. SettingTable.Rows.SelectMany(row => row.Keys).Select(key => key.Argument)];
-
     private readonly string _node = NodeRoutes.NameOf(service.Monitor.Node);
 
     public void Map(IEndpointRouteBuilder routes)
@@ -25,13 +22,6 @@ internal sealed class QueueRoutes(HttpService service)
         routes.MapPut("/queues/{vhost}/{queue}", PutAsync).Requires(Requirement.UsesVirtualHost);
         routes.MapDelete("/queues/{vhost}/{queue}", DeleteAsync).Requires(Requirement.UsesVirtualHost);
         routes.MapDelete("/queues/{vhost}/{queue}/contents", PurgeAsync).Requires(Requirement.UsesVirtualHost);
-    }
-
-    /// <summary>The names of the arguments of a queue that have no effect.</summary>
-    public static string[] IdleArguments(FieldTable arguments)
-    {
-        List<Field> written = [.. arguments];
-        return [.. written.Select(field => $"{new Utf8Text(field.Name)}").Except(_argumentsWithEffect)];
     }
 
     private static async Task PurgeAsync(HttpContext context)
@@ -85,7 +75,7 @@ internal sealed class QueueRoutes(HttpService service)
         FieldTable arguments = fields.Table("arguments");
         ManagementResponse.Done(context, isNew: await context.Session().DeclareQueueAsync(
             host, Utf8Text.Of(name), arguments, fields.Flag("durable"), fields.Flag("auto_delete")));
-        if (IdleArguments(arguments) is [_, ..] idle)
+        if (QueueArguments.WithoutEffect(arguments) is [_, ..] idle)
         {
             ManagementResponse.Warn(context, $"queue '{name}': no effect: {string.Join(", ", idle)}");
         }

@@ -97,8 +97,11 @@ internal static class QueueEndpoints
             : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
-            Diagnosis = diagnosis is null ? null
-                : diagnosis with { Origins = OriginsOf(found, await session.ListSettingsOfPoliciesAsync(name)) },
+            Diagnosis = diagnosis is null ? null : diagnosis with
+            {
+                Origins = OriginsOf(found, await session.ListSettingsOfPoliciesAsync(name)),
+                IdleArguments = QueueArguments.WithoutEffect(found.Declaration.CurrentArguments) is [_, ..] idle ? idle : null,
+            },
             Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
         });
     }

@@ -108,6 +108,11 @@ public sealed class QueueExplanationTests
             "3 messages ready; the consumers hold as many as their prefetch allows, and have never accepted one: check that "
             + "they acknowledge; to see them: raftmq queue consumers jobs");
 
+    [Fact]
+    public void Arguments_without_effect_are_named() =>
+        QueueProblems.Explain(FactsOf("""{"diagnosis":{"state":"idle","text":"idle","idleArguments":["x-retyr"]}}""")).Last()
+            .ShouldBe("these arguments have no effect: x-retyr; they are mistyped, or only tune RabbitMQ");
+
     private static QueueFacts FactsOf(string info)
     {
         JsonObject queue = JsonNode.Parse(info)!.AsObject();

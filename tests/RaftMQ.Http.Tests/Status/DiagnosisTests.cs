@@ -88,6 +88,24 @@ public sealed class DiagnosisTests : IAsyncLifetime
             .ShouldBe("argument");
     }
 
+    [Theory]
+    [InlineData(true, "has failed too often")]
+    [InlineData(false, "was rejected")]
+    public async Task A_parked_message_says_why_and_a_mistyped_argument_is_named(bool requeue, string why)
+    {
+        Dictionary<string, object?> arguments = new() { ["x-max-failures"] = 1, ["x-park-dead-letters"] = true, ["x-retyr"] = 1 };
+        await _channel.QueueDeleteAsync("jobs", cancellationToken: Token);
+        await _channel.QueueDeclareAsync("jobs", true, false, false, arguments, cancellationToken: Token);
+        await PublishAsync(1);
+
+        await _channel.BasicRejectAsync(await ReceiveAsync(), requeue, Token);
+
+        (await DiagnoseAsync()).ShouldStartWith("parked");
+        (await _cluster.GetAsync(3, "/v1/queues/jobs/messages?state=parked")).GetProperty("messages")[0].Show("why")
+            .ShouldBe(why);
+        (await _cluster.GetAsync(3, "/v1/queues/jobs?diagnose=true")).Show("diagnosis.idleArguments").ShouldBe("""["x-retyr"]""");
+    }
+
     private async Task<ulong> ReceiveAsync() => (await _channel.BasicGetAsync("jobs", autoAck: false, Token))!.DeliveryTag;
 
     private async Task PublishAsync(int count, string? group = null)

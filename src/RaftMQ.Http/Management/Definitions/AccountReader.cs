@@ -57,12 +57,14 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         // A login waits for all strong hashes that were requested before it, so the import requests one at a time.
         bool mayHash = changes.Password is not null || (former is not null && UserRoutes.HasOwnHash(former));
         var step = new ImportStep(
-            isOwn ? ImportStage.OwnUser : ImportStage.Users, item, () => Session.SetUserAsync(item.Name, changes),
-            IsAlone: mayHash);
+            isOwn ? ImportStage.OwnUser : ImportStage.Users, item,
+            () => Session.SetUserAsync(item.Name, changes, onPasswordReplaced: WarnOfPassword), IsAlone: mayHash);
         if (plan.Set(step) && former is null)
         {
             plan.Limits.AddAccount(item, existing);
         }
+
+        void WarnOfPassword() => plan.Notes.Warn(item, "the file has replaced the stored password");
     }
 
     private void ReadPermission(ImportItem item, ManagementFields fields, int existing)

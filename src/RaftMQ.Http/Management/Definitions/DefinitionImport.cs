@@ -54,8 +54,7 @@ public static class DefinitionImport
 
         var plan = new ImportPlan(session, await session.ReadForImportAsync(), new ManagementFields(document), options);
         plan.Read(virtualHost);
-        ImportReport report = plan.Notes.ToReport();
-        foreach (IGrouping<ImportStage, ImportStep> stage in report is { Accepted: true, DryRun: false } ? plan.Stages : [])
+        foreach (IGrouping<ImportStage, ImportStep> stage in plan.Notes.HasProblems || options.DryRun ? [] : plan.Stages)
         {
             IEnumerable<ImportStep[]> alone = stage.Where(step => step.IsAlone).Chunk(1);
             foreach (ImportStep[] steps in alone.Concat(stage.Where(step => !step.IsAlone).Chunk(AtOnce)))
@@ -64,7 +63,7 @@ public static class DefinitionImport
             }
         }
 
-        return report;
+        return plan.Notes.ToReport();
     }
 
     /// <summary>Narrows a part of a body to the text after the byte order mark, which editors on Windows write.</summary>

@@ -40,13 +40,17 @@ internal sealed class ImportNotes(ImportOptions options)
     /// <summary>Notes an item that is left out, but is no reason to refuse the file.</summary>
     public void Skip(ImportItem item, string text) => Add(_skipped, item.NoteOf(text));
 
+    /// <summary>Thread-safe, because the steps of an import run concurrently.</summary>
     public void Warn(ImportItem item, string text)
     {
         ImportNote note = item.NoteOf(text);
-        int before = _equalWarnings.GetValueOrDefault((note.Kind, note.Text));
-        if (before >= MaxEqualWarnings || Add(_warnings, note))
+        lock (_warnings)
         {
-            _equalWarnings[(note.Kind, note.Text)] = before + 1;
+            int before = _equalWarnings.GetValueOrDefault((note.Kind, note.Text));
+            if (before >= MaxEqualWarnings || Add(_warnings, note))
+            {
+                _equalWarnings[(note.Kind, note.Text)] = before + 1;
+            }
         }
     }
 

@@ -163,7 +163,7 @@ internal sealed class TopologyReader
             return null;
         }
 
-        if (QueueRoutes.IdleArguments(arguments) is [_, ..] idle)
+        if (QueueArguments.WithoutEffect(arguments) is [_, ..] idle)
         {
             Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
         }

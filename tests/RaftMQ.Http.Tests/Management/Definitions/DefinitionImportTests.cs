@@ -240,6 +240,18 @@ public sealed class DefinitionImportTests : IAsyncLifetime
         (await _service.Get("/api/queues/%2F/jobs")).Status.ShouldBe(200);
     }
 
+    [Theory]
+    [InlineData("first-password", false)]
+    [InlineData("second-password", true)]
+    public async Task An_import_warns_if_it_replaces_a_password(string password, bool warns)
+    {
+        await _service.Post(Path, """{"users":[{"name":"shop","password":"first-password"}]}""");
+
+        Reply reply = await _service.Post(Path, $$"""{"users":[{"name":"shop","password":"{{password}}"}]}""");
+
+        (reply.Header("RaftMQ-Warning") ?? "").Contains("replaced the stored", StringComparison.Ordinal).ShouldBe(warns);
+    }
+
     [Fact]
     public async Task Many_clear_passwords_get_a_fast_hash_that_a_repeated_import_keeps()
     {

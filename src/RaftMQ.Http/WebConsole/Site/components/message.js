@@ -11,8 +11,8 @@ const REASONS = {
 
 const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
-/** A message as the API sends it. `maxFailures` is the setting of its queue. Its children are buttons. */
-export function Message({ message, maxFailures, children }) {
+/** A message as the API sends it. Its children are buttons. */
+export function Message({ message, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
     const lists = Object.entries({
         Properties: [...PROPERTIES.map(name => [name, message[name]]), ...Object.entries(message.properties ?? {})]
@@ -31,8 +31,8 @@ export function Message({ message, maxFailures, children }) {
                 ${message.bodyBytes != null && html`<${Badge}>start of ${bytes(message.bodyBytes)}<//>`}
                 ${children && html`<span class="message-buttons">${children}</span>`}
             </p>
-            ${state === 'parked' && html`<p class="reason">Parked: ${whyParked(failures, maxFailures)}.</p>`}
-            ${message.why && html`
+            ${state === 'parked' && html`<p class="reason">Parked: it ${message.why}.</p>`}
+            ${state !== 'parked' && message.why && html`
                 <p class="reason">The group <strong>${message.group}</strong> waits: this message ${message.why}.</p>`}
             ${deaths.map(death => html`
                 <p class="reason">
@@ -44,7 +44,3 @@ export function Message({ message, maxFailures, children }) {
                 <div class="list" role="group" aria-label=${title}><strong>${title}</strong><${Facts} facts=${facts} /></div>`)}
         </div>`;
 }
-
-const whyParked = (failures, maxFailures) => (maxFailures > 0 && failures >= maxFailures
-    ? `it has failed too often (the limit is ${maxFailures})`
-    : 'a consumer has rejected it, or it is a dead letter that could not leave');

@@ -31,7 +31,7 @@ function MessageList({ name, messages, settings = {} }) {
         <ol class="messages">
             ${messages.map(message => html`
                 <li key=${message.handle}>
-                    <${Message} message=${message} maxFailures=${settings.maxFailures}>
+                    <${Message} message=${message}>
                         ${button('Download', downloadMessage, message)}
                         ${mayBeRedriven(message) && button('Redrive', redriveMessage, message)}
                         ${!settings.stream && button('Move', moveMessage, message)}
