@@ -192,10 +192,14 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
     /// <summary>Lists the queues with the management API. A field that is null, false, 0 or empty is left out.</summary>
     private async Task<IEnumerable<Method>> ListQueuesAsync() => (await broker.ListAsync($"queues/{_virtualHost}"))
         .Select(queue => new Method(0, Method.QueueList, new Table(ListedFields
-            .Select(name => KeyValuePair.Create(name, queue.GetValueOrDefault(name)))
+            .Select(name => KeyValuePair.Create(name, WithVoids(queue.GetValueOrDefault(name))))
             .Where(field => field.Value is not (null or false or 0L or ICollection { Count: 0 }))
             .Prepend(new("queue", Normalize(queue["name"]))))))
         .OrderBy(queue => queue.Queue, StringComparer.Ordinal);
+
+    /// <summary>RabbitMQ lists a void argument as the text "undefined", and RaftMQ keeps its type.</summary>
+    private static object? WithVoids(object? listed) => listed is not Table table ? listed
+        : new Table(table.Select(field => KeyValuePair.Create(field.Key, field.Value is "undefined" ? null : field.Value)));
 
     private async Task ChangePolicyAsync(Method step)
     {

@@ -187,13 +187,16 @@ internal static class Causes
 
     /// <summary>
     /// Recognises that the brokers drop different dead letters. Several messages have moved at once, and dead letters have gone
-    /// to a queue that may drop messages. The order of arrival decides which messages that queue drops.
+    /// to a queue that may drop messages. The order of arrival decides which messages that queue drops. One large message can
+    /// push several small ones out.
     /// </summary>
     public static bool CascadesInOneStep(Difference difference, History history) =>
         difference.IsOnlyInMessages && history.Queues.Any(source => history.Has(source, "dead-letter-exchange")
             && history.Queues.Any(target => history.RanksAndGivesUp(target)
                 || (target != source && history.GivesUpMessages(source) && history.GivesUpMessages(target))))
         && (difference.MayMoveSeveral || difference.Step.MayPublishSeveral
+            || (difference.Step.Fields.Integer("size") > 0 && history.Queues.Any(queue =>
+                history.Has(queue, "max-length-bytes") && history.Has(queue, "dead-letter-exchange")))
             || (difference.IsInDeadLetters && (history.HasMovedSeveral || history.HasPublishedSeveral)));
 
     /// <summary>
