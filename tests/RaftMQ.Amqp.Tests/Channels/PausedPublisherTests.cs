@@ -1,6 +1,7 @@
 using System.Text;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
+using RabbitMQ.Client.Exceptions;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
@@ -112,6 +113,28 @@ public sealed class PausedPublisherTests : ChannelTest
 
         await TestCluster.EventuallyAsync(() => Cluster.PausedBytes == 0);
         Encoding.UTF8.GetString((await Channel.BasicGetAsync("a", autoAck: true))!.Body.Span).ShouldBe("2");
+    }
+
+    [Fact]
+    public async Task A_paused_message_that_closes_its_channel_drops_those_behind_it_without_a_confirm()
+    {
+        await FillAsync("a", 1);
+        await Channel.ExchangeDeclareAsync("gone", "fanout");
+        await Channel.QueueBindAsync("a", "gone", "");
+        await LimitAsync(EngineLimit.MaxMessages, 1);
+        IChannel paused = await Connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        Task first = paused.BasicPublishAsync("gone", "", new byte[1]).AsTask();
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes > 0);
+        Task second = paused.BasicPublishAsync("", "a", new byte[50_000]).AsTask();
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes > 50_000);
+
+        await Channel.ExchangeDeleteAsync("gone");
+        await LimitAsync(EngineLimit.MaxMessages, 10);
+
+        await Should.ThrowAsync<AlreadyClosedException>(first);
+        await Should.ThrowAsync<AlreadyClosedException>(second);
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes == 0);
+        (await Channel.MessageCountAsync("a")).ShouldBe(1u);
     }
 
     [Fact]
