@@ -115,6 +115,15 @@ internal static class Causes
     }
 
     /// <summary>
+    /// Recognises that RaftMQ executes all settlements of a commit before it delivers. So the prefetch that one settlement frees
+    /// goes to the message that a later settlement requeues. RabbitMQ has delivered another message by then.
+    /// </summary>
+    public static bool SettlesCommitTogether(Difference difference, History history) =>
+        history.Committed(^1).Skip(1).Any(step => step.Fields.Flag("requeue")) && Conserves(difference, history)
+        && difference.FirstOtherDelivery is (Method theirs, Method ours) && theirs.MayBeAnotherThan(ours)
+        && ours.Fields.Flag("redelivered");
+
+    /// <summary>
     /// Recognises that two messages that arrived in a queue at the same time are delivered in a different order. Either the
     /// messages came on different dead-letter paths, or both are dead letters and RaftMQ delivered the higher priority first.
     /// </summary>
