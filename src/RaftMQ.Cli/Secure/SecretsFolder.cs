@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Server.Security;
+using RaftMQ.Storage.Files;
 
 namespace RaftMQ.Cli.Secure;
 
@@ -13,6 +14,9 @@ internal sealed class SecretsFolder(string path)
     public const string Clients = "clients";
 
     private const string AuthorityKeyFile = "ca.key";
+    private const string LockFile = ".lock";
+    private const int LockRetryMs = 20;
+    private const int SilentLockAttempts = 50;
 
     public string Root => path;
 
@@ -36,6 +40,33 @@ internal sealed class SecretsFolder(string path)
             (TlsFiles.AuthoritiesFile, Pem.Of(authority.Trusted)),
             (TlsFiles.KeyFile, CertificateAuthority.KeyOf(certificate)),
             (TlsFiles.CertificateFile, Pem.Of(certificate)));
+
+    /// <summary>
+    /// Waits until no other process changes the folder. A configuration tool runs a command for all nodes at the same time, and
+    /// each command writes the files of all nodes. The system releases the lock of a process that dies.
+    /// </summary>
+    /// <returns>The lock; null if the folder has no authority, so that a wrong path gets no file.</returns>
+    public IDisposable? Lock()
+    {
+        for (int attempt = 1; Directory.Exists(AuthorityFolder); attempt++)
+        {
+            try
+            {
+                return new FileStream(Path.Combine(path, LockFile), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+            }
+            catch (IOException failure) when (PhysicalFileSystem.IsLocked(failure))
+            {
+                if (attempt == SilentLockAttempts)
+                {
+                    Console.Error.WriteLine($"raftmq: waiting for another `raftmq secure` that changes {path}");
+                }
+
+                Thread.Sleep(LockRetryMs);
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the TLS folder of a node. The folder is named after the node's first host name or address.</summary>
     public string NodeFolder(string host) => Path.Combine(path, host.Replace(':', '_').Replace('*', '_'));

@@ -51,11 +51,12 @@ internal static class SecureCommand
         return problem is null ? hosts : throw new CommandFailedException(ExitCode.Configuration, problem);
     }
 
-    /// <summary>Runs the work of a command, and turns its errors into one line.</summary>
+    /// <summary>Runs the work of a command under the lock of the folder, and turns its errors into one line.</summary>
     public static int Run(string secrets, Action work)
     {
         try
         {
+            using IDisposable? locked = new SecretsFolder(secrets).Lock();
             work();
             return ExitCode.Ok.Value;
         }

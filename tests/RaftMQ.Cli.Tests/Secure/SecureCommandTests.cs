@@ -85,6 +85,34 @@ public sealed class SecureCommandTests : IDisposable
         ConfigurationOf("mq4").Join.ShouldBeNull();
     }
 
+    [Fact]
+    public async Task Commands_that_run_at_the_same_time_take_turns_and_give_each_node_its_own_id()
+    {
+        await RunAsync($"init mq1 --password-file {PasswordFile}");
+        string[] nodes = ["mq1", "mq2", "mq3"];
+        RaftMqProcess[] commands = [];
+        try
+        {
+            using (new SecretsFolder(Secrets).Lock())
+            {
+                commands = [.. nodes.Select(node => RaftMqProcess.Start("secure", "node", node, "--secrets", Secrets))];
+                await Eventually.TrueAsync(
+                    () => commands.All(command => command.HasExited || command.Output.Contains("waiting for")), Outputs);
+                ConfigurationOf("mq1").Members.Count.ShouldBe(1);
+            }
+
+            (await Task.WhenAll(commands.Select(command => command.ExitAsync()))).ShouldBe([0, 0, 0], Outputs());
+            nodes.Select(node => ConfigurationOf(node).NodeId).ShouldBe([1, 2, 3], ignoreOrder: true);
+            nodes.ShouldAllBe(node => ConfigurationOf(node).Members.Count == 3);
+        }
+        finally
+        {
+            Array.ForEach(commands, command => command.Dispose());
+        }
+
+        string Outputs() => string.Concat(commands.Select(command => command.Output));
+    }
+
     [Theory]
     [InlineData("init mq1:8080", "is not a host name or IP address")]
     [InlineData("init 1 2 3", "is not a host name or IP address")]
