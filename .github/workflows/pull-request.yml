@@ -29,3 +29,14 @@ jobs:
         run: RAFTMQ_CHROMIUM=$(command -v google-chrome) as-root .ci/run | tee "$RUNNER_TEMP/gate.log"
       - name: No test was skipped
         run: tail -n 1 "$RUNNER_TEMP/gate.log" | grep ' 0 skipped$'
+
+  browser:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: dotnet publish -c Release -o "$RUNNER_TEMP/raftmq" src/RaftMQ.Cli
+      - run: RAFTMQ_CHROMIUM=$(command -v google-chrome) PUBLISHED_RAFTMQ="$RUNNER_TEMP/raftmq" scripts/browser-tests
