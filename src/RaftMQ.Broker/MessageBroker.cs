@@ -28,7 +28,6 @@ public sealed partial class MessageBroker
         Passwords = new Passwords(options.PasswordIterations);
         _firstAccounts = new FirstAccounts(node, options, Passwords, Audit);
         Accounts = new KnownAccounts(node, _firstAccounts);
-        QueueIds = new QueueIds(Accounts);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
         _weakHashes = new WeakHashes(this);
@@ -60,8 +59,6 @@ public sealed partial class MessageBroker
     internal SessionIds SessionIds { get; } = new();
 
     internal KnownAccounts Accounts { get; }
-
-    internal QueueIds QueueIds { get; }
 
     internal Passwords Passwords { get; }
 

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using RaftMQ.Contracts;
 using static RaftMQ.Client.ApiRequest;
 
@@ -17,10 +18,11 @@ public sealed partial class ApiClient
 
     /// <summary>Stores the offset of the first message that a named reader still needs.</summary>
     public Task<ApiReply<EmptyResponse>> StoreOffsetAsync(
-        string queue, string reader, long offset, CancellationToken cancellation) =>
-        SendAsync<EmptyResponse>(
-            new(HttpMethod.Put, OffsetPath(queue, reader), ApiJson.Utf8(new StoreOffsetRequest { Offset = offset })),
-            cancellation);
+        string queue, string reader, StreamPosition position, CancellationToken cancellation)
+    {
+        var request = new StoreOffsetRequest { Offset = JsonValue.Create($"{position}") };
+        return SendAsync<EmptyResponse>(new(HttpMethod.Put, OffsetPath(queue, reader), ApiJson.Utf8(request)), cancellation);
+    }
 
     /// <summary>Deletes the stored offset of a named reader.</summary>
     public Task<ApiReply<EmptyResponse>> DeleteOffsetAsync(string queue, string reader, CancellationToken cancellation) =>

@@ -23,8 +23,11 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
     /// </summary>
     public const ulong NotStarted = 1;
 
-    private const byte Version = 1;
-    private const int HeaderBytes = 1 + 16 + 4 + 8;
+    private const byte Version = 2;
+    private const int HeaderBytes = 1 + 16 + 4 + 8 + 16;
+
+    /// <summary>A random value that only the members know. Raft only replicates it.</summary>
+    public ClusterSecret Secret { get; init; }
 
     /// <summary>Returns the payload of the log entry.</summary>
     public byte[] Encode()
@@ -35,6 +38,7 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
         BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(1), Cluster.Value);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(17), Creator.Node.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(21), Creator.Incarnation);
+        BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(29), Secret.Value);
         members.CopyTo(bytes.AsSpan(HeaderBytes));
         Settings.Span.CopyTo(bytes.AsSpan(HeaderBytes + members.Length));
         return bytes;
@@ -60,10 +64,20 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
             new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(bytes[17..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[21..]));
         Membership members = Membership.Decode(bytes[HeaderBytes..], out int length);
-        return new BootstrapEntry(cluster, creator, members, payload[(HeaderBytes + length)..]);
+        return new BootstrapEntry(cluster, creator, members, payload[(HeaderBytes + length)..])
+        {
+            Secret = new ClusterSecret(BinaryPrimitives.ReadUInt128LittleEndian(bytes[29..])),
+        };
     }
 
     /// <summary>Reads only the cluster version. The rest of the payload may have the format of another version.</summary>
     internal static int ClusterVersionIn(ReadOnlySpan<byte> payload) =>
         Membership.ClusterVersionIn(payload.Length > HeaderBytes ? payload[HeaderBytes..] : default);
+}
+
+/// <summary>128 random bits, the key with which every node of a cluster signs receipts. A restored cluster gets a new key.</summary>
+public readonly record struct ClusterSecret(UInt128 Value)
+{
+    /// <summary>Hides the value, so that it is never logged.</summary>
+    public override string ToString() => "(secret)";
 }

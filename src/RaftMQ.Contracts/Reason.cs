@@ -45,6 +45,11 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     public static readonly Reason NotStream = new(
         "not-a-stream", 409, "the queue is not a stream", "receive its messages, or create a queue with the setting stream");
 
+    /// <summary>The position of a reader belongs to an earlier stream of the same name.</summary>
+    public static readonly Reason StreamReplaced = new(
+        "stream-replaced", 409, "the stream was deleted and created again since this position was read",
+        "read the new stream from \"first\"");
+
     /// <summary>The stream stores no offset for this reader.</summary>
     public static readonly Reason NoSuchOffset = new(
         "no-such-offset", 404, "no offset is stored for this reader", "GET /v1/queues/{queue}/offsets lists the readers");
@@ -411,6 +416,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         SingleActiveConsumer,
         IsStream,
         NotStream,
+        StreamReplaced,
         NoSuchOffset,
         NoSuchMessage,
         MessageHeld,

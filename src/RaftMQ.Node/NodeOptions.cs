@@ -65,6 +65,7 @@ public sealed record NodeOptions
         Members = Members,
         Seed = RandomId.Draw(),
         FreshCluster = new ClusterId(new UInt128(RandomId.Draw(), RandomId.Draw())),
+        FreshSecret = new ClusterSecret(new UInt128(RandomId.Draw(), RandomId.Draw())),
         MaxBatchBytes = Math.Min(Replica.MaxBatchBytes, Wal.MaxPayloadBytes),
         Raft = Replica.Raft with
         {

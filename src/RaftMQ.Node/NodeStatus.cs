@@ -108,6 +108,12 @@ public sealed record NodeStatus
     /// </summary>
     public long? LogTimeOffsetMs { get; init; }
 
+    /// <summary>The dates of log times, as far as this node has applied the log.</summary>
+    public LogCalendar Calendar { get; init; } = LogCalendar.Initial;
+
+    /// <summary>The secret of the cluster; null before the first entry is applied.</summary>
+    public ClusterSecret? Secret { get; init; }
+
     /// <summary>The hash of the state at <see cref="AppliedIndex"/>.</summary>
     public ulong StateHash { get; init; }
 

@@ -81,6 +81,8 @@ internal sealed class StatusPublisher(NodeId node)
                 Serving = serving,
                 CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
                 LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - Environment.TickCount64 : null,
+                Calendar = replica.Machine.Calendar,
+                Secret = replica.Secret,
                 StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,
                 MessageCount = replica.Machine.MessageCount,
                 Membership = core.Membership,

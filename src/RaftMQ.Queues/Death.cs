@@ -5,7 +5,7 @@ namespace RaftMQ.Queues;
 /// one item of the header <c>x-death</c>.
 /// </summary>
 /// <param name="Queue">The name of the queue.</param>
-/// <param name="FirstSeconds">The log time of the first of these deaths, in seconds.</param>
+/// <param name="FirstSeconds">The date of the first of these deaths, in seconds since 1970.</param>
 /// <param name="Exchange">The exchange that the message came through before the first of these deaths; empty for the default
 /// exchange.</param>
 /// <param name="RoutingKey">The routing key of the message at that time.</param>

@@ -4,7 +4,8 @@ using RaftMQ.Queues.Operations;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Names one message in one queue. Queue ids and positions are never reused, so an old handle never names another message.
+/// Names one message in one queue. Queue ids and positions are never reused, also after a restore. So an old handle never names
+/// another message.
 /// </summary>
 /// <param name="Position">See <see cref="Queues.Position"/>.</param>
 public readonly record struct MessageHandle(uint QueueId, ulong Position)

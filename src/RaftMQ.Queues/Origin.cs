@@ -120,9 +120,9 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>The origin of the message after a queue has dead-lettered it.</summary>
     /// <param name="queue">The name of the queue.</param>
     /// <param name="isQuorum">Whether the queue is a quorum queue.</param>
-    internal Origin After(Utf8Text queue, DeathReason reason, long nowMs, DeadLetterTarget target, bool isQuorum = false)
+    internal Origin After(Utf8Text queue, DeathReason reason, long dateMs, DeadLetterTarget target, bool isQuorum = false)
     {
-        var death = new Death(queue, reason, 1, nowMs / 1_000, Exchange, RoutingKey)
+        var death = new Death(queue, reason, 1, dateMs / 1_000, Exchange, RoutingKey)
         {
             HadMoreKeys = HasMoreKeys,
             IsFirst = _deaths.Length == 0,

@@ -34,6 +34,9 @@ public sealed partial class QueueEngine
     /// <summary>The log time of the last entry applied, in milliseconds.</summary>
     public long LastTimeMs => _state.NowMs;
 
+    /// <summary>The dates of all log times.</summary>
+    public LogCalendar Calendar => _state.Calendar;
+
     /// <summary>The limits in force.</summary>
     public EngineLimits Limits => _state.Limits;
 
@@ -45,12 +48,6 @@ public sealed partial class QueueEngine
 
     /// <summary>How many queues there are.</summary>
     public int QueueCount => _state.Queues.Count;
-
-    /// <summary>
-    /// The value at which the search for the next queue id begins. All earlier queues had lower ids, unless the ids have wrapped
-    /// after 2³² queues.
-    /// </summary>
-    public uint NextQueueId => _state.Queues.NextId;
 
     /// <summary>
     /// The number of messages in all queues, in any state. Messages of deleted queues that await cleanup do not count.

@@ -17,6 +17,9 @@ public sealed record QueueInfo(
     /// <summary>The type and arguments of the queue, including the changes that were made after its declaration.</summary>
     public QueueDeclaration Declaration { get; init; } = QueueDeclaration.Default;
 
+    /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
+    public ulong OwningUser { get; init; }
+
     /// <summary>See <see cref="Operations.PauseQueue"/>.</summary>
     public bool IsPaused { get; init; }
 
@@ -51,8 +54,7 @@ public sealed record QueueInfo(
     public long Parked { get; init; }
 
     /// <summary>The offsets of the oldest stored message and of the next message; null unless the queue is a stream.</summary>
-    public (long First, long Next)? Offsets =>
-        Settings.IsStream ? ((long)NextSequence - 1 - Ready, (long)NextSequence - 1) : null;
+    public (long First, long Next)? Offsets { get; init; }
 
     /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }

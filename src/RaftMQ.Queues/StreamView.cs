@@ -6,7 +6,8 @@ namespace RaftMQ.Queues;
 
 /// <summary>
 /// Reads a stream, and changes nothing (docs/decisions/0052). The offset of a message is its sequence number minus one. Messages
-/// leave only at the head, so offsets have no gaps. A view is valid until the engine applies the next entry.
+/// leave only at the head, so only a restore causes a gap in the offsets. A view is valid until the engine applies the next
+/// entry.
 /// </summary>
 public readonly struct StreamView
 {
@@ -24,6 +25,9 @@ public readonly struct StreamView
     /// <summary>The offset that the next published message gets.</summary>
     public long NextOffset => (long)_queue.NextSequence - 1;
 
+    /// <summary>The offsets that no message has ever had. Any thread may keep and read them.</summary>
+    public OffsetGaps Gaps => _queue.Gaps;
+
     /// <summary>The stored offsets by the names of their readers. Any thread may keep and read this table.</summary>
     public ImmutableSortedDictionary<Utf8Text, long> StoredOffsets => _queue.Offsets.ByName;
 
@@ -37,31 +41,40 @@ public readonly struct StreamView
     public long OffsetAt(long timeMs)
     {
         timeMs = Math.Max(timeMs, _nowMs - _queue.StoredTimeToLiveMs ?? 0);
-        (long low, long high) = (NextOffset - _queue.Messages.Ready, NextOffset);
-        while (low < high && At(low).Message.PublishedMs < timeMs)
+        (long low, long high) = (OffsetFrom(0), NextOffset);
+        if (!TryGetFrom(low, out StoredMessage first) || first.Message.PublishedMs >= timeMs)
         {
-            long middle = low + ((high - low) / 2);
-            (low, high) = At(middle).Message.PublishedMs < timeMs ? (middle + 1, high) : (low, middle);
+            return low;
         }
 
-        return low;
+        // Every message before low is too early, and no message from high on is.
+        while (low < high)
+        {
+            long middle = low + ((high - low) / 2);
+            bool isTooEarly = TryGetFrom(middle, out StoredMessage stored) && stored.Message.PublishedMs < timeMs;
+            (low, high) = isTooEarly ? (middle + 1, high) : (low, middle);
+        }
+
+        return OffsetFrom(low);
     }
+
+    /// <summary>The offset of the first stored message at or after an offset; <see cref="NextOffset"/> if there is none.</summary>
+    public long OffsetFrom(long offset) => TryGetFrom(offset, out StoredMessage stored) ? OffsetOf(stored.Position) : NextOffset;
 
     /// <summary>Returns consecutive messages from an offset, or from <see cref="FirstOffset"/> if that is later.</summary>
     /// <param name="maxBytes">The maximum total length of the messages. The first message may be larger.</param>
     public Delivery[] Read(long offset, int maxMessages, long maxBytes)
     {
         offset = Math.Max(offset, FirstOffset);
-        var found = new Delivery[Math.Clamp(NextOffset - offset, 0, maxMessages)];
+        var found = new Delivery[Math.Min(Gaps.CountBetween(offset, NextOffset), maxMessages)];
         for (int i = 0; i < found.Length; i++)
         {
-            StoredMessage stored = At(offset + i);
-            maxBytes -= stored.Message.Length;
-            if (maxBytes < 0 && i > 0)
+            if (!TryGetFrom(offset, out StoredMessage stored) || ((maxBytes -= stored.Message.Length) < 0 && i > 0))
             {
                 return found[..i];
             }
 
+            offset = OffsetOf(stored.Position) + 1;
             found[i] = new Delivery(0, Id, stored.Position, stored.Message)
             {
                 Origin = _queue.Messages.OriginOf(stored.Position, stored.Message),
@@ -72,10 +85,6 @@ public readonly struct StreamView
         return found;
     }
 
-    private StoredMessage At(long offset)
-    {
-        bool exists = _queue.Messages.TryGet(Position.Of(0, (ulong)offset + 1), out StoredMessage stored);
-        Invariant.Require(exists && stored.Holder == 0, "a stream has no gap and no held message");
-        return stored;
-    }
+    private bool TryGetFrom(long offset, out StoredMessage stored) =>
+        _queue.Messages.TryGetReadyFrom(Position.Of(0, (ulong)Math.Min(offset, NextOffset) + 1), out stored);
 }

@@ -3,34 +3,35 @@ using RaftMQ.Consensus;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// The clock for the timestamps of log entries. The clock starts at the time of the last entry and advances with the monotonic
-/// clock. To follow the wall clock, it runs up to twice as fast while it is behind, and half as fast while it is ahead. So a
-/// forward jump of the wall clock does not expire everything at once, and a backward jump does not stop log time. The clock stops
-/// at the latest time that the queues can store.
+/// Log time on one node. It is a stopwatch: it advances with the monotonic clock, and ignores the wall clock
+/// (docs/decisions/0057). <see cref="ClockSync"/> sets it. It stops at the latest time that the queues can store.
 /// </summary>
-public sealed class LogClock
+internal sealed class LogClock
 {
-    private bool _started;
-    private long _monotonicMs;
+    /// <summary>The last reading of the monotonic clock; null if the next reading must not advance log time.</summary>
+    private long? _monotonicMs;
 
     /// <summary>The timestamp for a new entry.</summary>
     public LogTime Now { get; private set; }
 
-    /// <summary>Advances log time, given new readings of the monotonic clock and the wall clock.</summary>
-    public void Advance(long monotonicMs, long wallMs)
-    {
-        if (!_started)
-        {
-            _started = true;
-            _monotonicMs = monotonicMs;
-            return;
-        }
+    /// <summary>False after the start of a process, which does not know how much time has passed since its last entry.</summary>
+    public bool IsSet { get; private set; }
 
-        long elapsed = Math.Max(0, monotonicMs - _monotonicMs);
-        _monotonicMs = Math.Max(_monotonicMs, monotonicMs);
-        long behind = wallMs - Now.Milliseconds;
-        long step = behind >= elapsed ? Math.Min(2 * elapsed, behind) : Math.Max((elapsed + 1) / 2, behind);
-        Now = new LogTime(Math.Min(Now.Milliseconds + step, Queues.Message.MaxTimeMs));
+    public void Advance(long monotonicMs)
+    {
+        Now = Clamped(Now.Milliseconds + Math.Max(0, monotonicMs - _monotonicMs ?? 0));
+        _monotonicMs = Math.Max(_monotonicMs ?? monotonicMs, monotonicMs);
+    }
+
+    /// <summary>Sets the log time that belongs to the last reading of the monotonic clock.</summary>
+    public void Set(long timeMs) => (Now, IsSet) = (Clamped(timeMs), true);
+
+    /// <summary>Sets the clock to a time that the leader has just sent.</summary>
+    public void Follow(long timeMs)
+    {
+        // The last reading may be old, for example after a pause. The leader's time includes that interval already.
+        Set(timeMs);
+        _monotonicMs = null;
     }
 
     /// <summary>Moves the clock forward to the timestamp of a log entry, so that the clock never shows an earlier time.</summary>
@@ -38,13 +39,9 @@ public sealed class LogClock
     {
         if (entry.Milliseconds > Now.Milliseconds)
         {
-            // The entry's timestamp already includes the time since the last tick. The next tick must not add that time again, or
-            // the clock would run more than twice as fast.
-            Now = entry;
-            _started = false;
+            (Now, _monotonicMs) = (entry, null);
         }
     }
 
-    /// <summary>Sets the clock to the wall clock. Called when a new cluster is created, so there is no log yet.</summary>
-    public void BeginAt(long wallMs) => Now = new LogTime(Math.Max(0, wallMs));
+    private static LogTime Clamped(long timeMs) => new(Math.Clamp(timeMs, 0, Queues.Message.MaxTimeMs));
 }

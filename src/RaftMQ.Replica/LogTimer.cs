@@ -15,10 +15,8 @@ namespace RaftMQ.Replica;
 /// Supplies the entries that carry the headers of dead letters. The timer alternates between these entries and the entries that
 /// advance the time.
 /// </param>
-internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource headers)
+internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLetterHeaderSource headers)
 {
-    private static readonly byte[] Entry = BatchWriter.Alone(default(AdvanceTime));
-
     private readonly Rest _rest = new();
     private LogPosition _proposed;
     private long? _proposedMs;
@@ -46,14 +44,16 @@ internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource he
     /// <param name="isWanted">Whether an entry is wanted although nothing is due.</param>
     public void Update(bool isWanted = false)
     {
-        if (!_mayPropose || !context.LeadsWithFullState)
+        if (!_mayPropose || !context.MayPropose)
         {
             return;
         }
 
-        bool isDue = isWanted || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
+        var advance = new AdvanceTime { ServingSinceMs = clocks.ServingSinceMs, Step = clocks.DueStep };
+        bool isDue = isWanted || advance.Step is not null || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
         byte[]? entry = _wasTimeLast || !isDue ? headers.NextEntry() : null;
-        entry ??= isDue ? Entry : null;
+        bool isTime = entry is null && isDue;
+        entry = isTime ? BatchWriter.Alone(advance) : entry;
         if (entry is null)
         {
             return;
@@ -62,7 +62,11 @@ internal sealed class LogTimer(ReplicaContext context, DeadLetterHeaderSource he
         ProposeResult result = context.Core.Propose(context.Clock.Now, entry);
         if (result.Outcome == ProposeOutcome.Proposed)
         {
-            (_proposed, _proposedMs, _mayPropose, _wasTimeLast) = (result.Position, context.NowMs, false, entry == Entry);
+            (_proposed, _proposedMs, _mayPropose, _wasTimeLast) = (result.Position, context.NowMs, false, isTime);
+            if (isTime && advance.Step is { } step)
+            {
+                clocks.OnProposed(step);
+            }
         }
     }
 }

@@ -34,6 +34,7 @@ public sealed class QueueReplica
     private readonly SnapshotRelay _relay;
     private readonly BackupReader _backups;
     private readonly MemoryLimit _memory;
+    private readonly ClockSync _clocks;
     private readonly LogTimer _timer;
     private readonly BatchSender _sender;
     private readonly BatchIntake _intake;
@@ -72,7 +73,8 @@ public sealed class QueueReplica
         var peers = new PeerDirectory(_context);
         _cutOff = new CutOffDetector(_context, peers);
         _intake = new BatchIntake(_context, _capacity);
-        _timer = new LogTimer(_context, new DeadLetterHeaderSource(_context, _contents, _capacity));
+        _clocks = new ClockSync(_context);
+        _timer = new LogTimer(_context, _clocks, new DeadLetterHeaderSource(_context, _contents, _capacity));
         _lostRuns = new LostRuns(_context, peers);
         _memory = new MemoryLimit(_context);
         _sender = new BatchSender(_context, _intake);
@@ -81,7 +83,7 @@ public sealed class QueueReplica
         _requests = new ClientRequests(_context, deadlines, _reads, _sender, _contents, _capacity);
         _applier = new Applier(_context, _snapshots, _requests);
         _idle = new IdleDetector(_context, _cutOff);
-        _reports = new StatusReports(_context, _capacity, _memory, _requests, _idle, _cutOff, _lostRuns, peers);
+        _reports = new StatusReports(_context, _capacity, _memory, _requests, _idle, _cutOff, _lostRuns, peers, _clocks);
         _bootstrap = new Bootstrap(_context, peers, recovered);
         _persister = new OutputPersister(_context, _bootstrap, _capacity);
         _version = new VersionController(_context, peers, _snapshots);
@@ -141,6 +143,9 @@ public sealed class QueueReplica
 
     /// <summary>The log time now. It also advances while no entry is appended.</summary>
     public LogTime Now => _context.Clock.Now;
+
+    /// <inheritdoc cref="ReplicaContext.Secret"/>
+    public ClusterSecret? Secret => _context.Secret;
 
     /// <summary>The free bytes for publishes, and whether the cluster refuses them.</summary>
     public (long FreeBytes, bool IsFull) Space => (_capacity.FreeBytes, _capacity.RefusalOfPublish(0) is not null);
@@ -367,6 +372,7 @@ public sealed class QueueReplica
         // propose first, because batches may use up the limit of uncommitted entries. The sender runs before the intake, because
         // the leader's own batches pass through the intake. AnnounceCommit runs last, because it has nothing to send if new
         // entries carry the commit index.
+        _clocks.Update();
         _memory.Update();
         _timer.Update(isWanted: _snapshots.WantsEntry);
         _sender.Update();
@@ -455,6 +461,7 @@ public sealed class QueueReplica
         _persister.OnTick();
         _requests.OnTick();
         _sender.OnTick();
+        _clocks.OnTick(TickMs);
         _timer.OnTick();
         _lostRuns.OnTick();
         _cutOff.OnTick(_lostRuns.Contacts.LedMs);

@@ -30,6 +30,9 @@ internal sealed class ReplicaContext(
     /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
+    /// <summary>The secret of the cluster; null until its first entry or a snapshot is applied.</summary>
+    public ClusterSecret? Secret { get; set; }
+
     /// <summary>
     /// The cost, in steps of <see cref="Work"/>, of the last applied entry that belongs to no run, such as a timer entry of the
     /// leader.
@@ -79,6 +82,9 @@ internal sealed class ReplicaContext(
     /// leaders have committed (§8).
     /// </summary>
     public bool LeadsWithFullState => Core.HasCommittedInOwnTerm && Applied.Term == Core.CurrentTerm;
+
+    /// <summary>Whether this leader may append commands. With a clock that is not set, their deadlines would be wrong.</summary>
+    public bool MayPropose => LeadsWithFullState && Clock.IsSet;
 
     /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
     public RequestOutcome? Refusal
@@ -137,6 +143,6 @@ internal sealed class ReplicaContext(
     {
         NowMs = now.MonotonicMs;
         WallMs = now.WallMs;
-        Clock.Advance(now.MonotonicMs, now.WallMs);
+        Clock.Advance(now.MonotonicMs);
     }
 }

@@ -36,6 +36,9 @@ public sealed record ReplicaOptions
     /// <summary>A random id for the cluster, used if this node creates one.</summary>
     public required ClusterId FreshCluster { get; init; }
 
+    /// <summary>A random secret for the cluster, used if this node creates one.</summary>
+    public ClusterSecret FreshSecret { get; init; }
+
     /// <summary>The initial limits of a new cluster.</summary>
     public EngineLimits Limits { get; init; } = new();
 
@@ -83,6 +86,9 @@ public sealed record ReplicaOptions
     /// <see cref="CutOffMilliseconds"/>.
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
+
+    /// <summary>How long the wall clocks of a majority must keep a change before dates follow them (docs/decisions/0057).</summary>
+    public int ClockStepMilliseconds { get; init; } = 20_000;
 
     /// <summary>
     /// The maximum work for applying entries in one turn, in steps of <see cref="Work"/>. The limit lets heartbeats go out during

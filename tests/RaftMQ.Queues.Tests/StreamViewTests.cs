@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
@@ -29,6 +30,26 @@ public sealed class StreamViewTests
         {
             Stream.OffsetAt(start + time).ShouldBe(times.Count(each => each < time));
         }
+    }
+
+    [Fact]
+    public void The_gaps_of_restores_are_skipped_by_reads_times_and_counts()
+    {
+        _engine.Declare("s", _stream);
+        List<(long Offset, long TimeMs)> published = [];
+        foreach (char step in "mmRmRRmmR")
+        {
+            published.AddRange(step == 'm' ? [(Stream.NextOffset, ++_engine.Now)] : []);
+            Action act = step == 'm' ? () => _engine.Publish("s", "m") : () => _engine.Apply(BatchWriter.Alone(new SkipIds()));
+            act();
+        }
+
+        long[] offsets = [.. published.Select(each => each.Offset)];
+        published.Select(each => Stream.OffsetAt(each.TimeMs)).ShouldBe(offsets);
+        Stream.OffsetAt(_engine.Now + 1).ShouldBe(Stream.NextOffset);
+        Stream.Read(7, 10, 1_000).Select(each => each.StreamOffset!.Value).ShouldBe(offsets[2..]);
+        offsets.Select(offset => Stream.Gaps.CountBetween(offset, Stream.NextOffset)).ShouldBe([5, 4, 3, 2, 1]);
+        offsets.Skip(1).Append(Stream.NextOffset).Select(Stream.Gaps.Before).ShouldBe(offsets);
     }
 
     [Fact]

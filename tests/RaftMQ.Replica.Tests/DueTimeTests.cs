@@ -6,7 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>The leader lets log time pass when something is due. Log time follows the clocks of a majority.</summary>
+/// <summary>The leader lets log time pass when something is due.</summary>
 public sealed class DueTimeTests
 {
     private const int HourMs = 3_600_000;
@@ -60,22 +60,6 @@ public sealed class DueTimeTests
         leader.Replica.Core.Log.Last.Index.ShouldBe(last.Next);
     }
 
-    /// <summary>For instance after a night without power.</summary>
-    [Fact]
-    public void Log_time_jumps_to_the_time_of_a_majority()
-    {
-        long before = LogTimeMs();
-        TestNode[] followers = [.. _cluster.Nodes.Where(node => node != _cluster.Leader)];
-
-        followers[0].WallAheadMs = 8 * HourMs;
-        _cluster.Pass(300);
-        (LogTimeMs() - before).ShouldBeInRange(2_900, 6_100, "one wrong clock changes nothing");
-
-        followers[1].WallAheadMs = 5 * HourMs;
-        _cluster.Pass(200);
-        (LogTimeMs() - before).ShouldBeInRange(5 * HourMs, (5 * HourMs) + 10_000, "two clocks have reached this time");
-    }
-
     [Fact]
     public void Messages_that_became_due_while_all_nodes_were_down_are_ready_seconds_after_the_election()
     {
@@ -98,45 +82,6 @@ public sealed class DueTimeTests
         leader.Replica.Machine.FindQueue(QueueName.Of("orders"))!.Ready.ShouldBe(Messages);
     }
 
-    [Fact]
-    public void Clocks_beyond_the_range_of_log_time_do_not_count()
-    {
-        long before = LogTimeMs();
-
-        foreach (TestNode node in _cluster.Nodes)
-        {
-            node.WallAheadMs = Message.MaxTimeMs;
-        }
-
-        _cluster.Pass(200);
-
-        (LogTimeMs() - before).ShouldBeLessThan(10_000);
-    }
-
-    [Fact]
-    public void The_clock_of_a_node_that_no_longer_responds_does_not_count()
-    {
-        long before = LogTimeMs();
-        TestNode leader = _cluster.Leader!;
-        TestNode gone = _cluster.Follower;
-        gone.WallAheadMs = 8 * HourMs;
-        _cluster.Pass(200);
-        _cluster.Isolate(gone.Id);
-        _cluster.Pass(600);
-
-        leader.WallAheadMs = 8 * HourMs;
-        _cluster.Pass(100);
-
-        (LogTimeMs() - before).ShouldBeLessThan(20_000);
-    }
-
     private static QueueRequest Delayed(string body, long delayMs) => QueueRequest.Of(
         new Publish(MessageContent.For(QueueName.Of("orders"), Ask.Bytes(body))) { DelayMs = delayMs });
-
-    /// <summary>The log time of a new entry.</summary>
-    private long LogTimeMs()
-    {
-        _cluster.Do(_cluster.Leader!.Id, Ask.Create("orders"));
-        return _cluster.Leader!.Replica.Machine.LastTimeMs;
-    }
 }

@@ -210,7 +210,8 @@ public sealed class QueueReplicaTests
         replica.Step(_inputs, cluster.NowMs + 100, cluster[1].Clocks.WallMs + 100);
 
         replica.Core.Log.TryGet(last.Next, out LogEntry first).ShouldBeTrue();
-        first.Payload.ToArray().ShouldBe(BatchWriter.Alone(default(AdvanceTime)));
+        Batch.TryRead(first.Payload, out Batch batch).ShouldBeTrue();
+        batch.WithUsers().Single().Request.Kind.ShouldBe(OperationKind.AdvanceTime);
         replica.Core.Log.Last.Index.ShouldBeGreaterThan(last.Next);
     }
 

@@ -109,14 +109,8 @@ public sealed class Caller
 
     /// <summary>Requires the permissions that an operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
-    internal async ValueTask RequireAsync(IOperation operation, CancellationToken cancellation)
-    {
-        Func<uint, QueueName?> queues = await _access.QueueIds.FindAsync(operation, cancellation);
-        await RequireAsync(
-            (operation, queues),
-            static (rights, wanted) => wanted.operation.MissingPermission(rights with { SettledQueues = wanted.queues }),
-            cancellation);
-    }
+    internal ValueTask RequireAsync(IOperation operation, CancellationToken cancellation) =>
+        RequireAsync(operation, static (rights, wanted) => wanted.MissingPermission(rights), cancellation);
 
     /// <summary>Requires the permissions that a request with one operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>

@@ -24,9 +24,6 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>Caches the patterns of topic permissions, with their variables replaced.</summary>
     private static readonly ConditionalWeakTable<TopicPermission, TopicPermission> _expanded = [];
 
-    /// <summary>Resolves the id of a queue in which the checked operation settles messages; see <see cref="QueueIds"/>.</summary>
-    public Func<uint, QueueName?>? SettledQueues { get; init; }
-
     /// <summary>
     /// Whether a topic permission that refuses a key is void, because its exchange has another type. Null if none is.
     /// </summary>
@@ -42,8 +39,6 @@ internal readonly record struct Rights(string User, UserRole Role, Accounts Acco
     /// <summary>Compiles a pattern.</summary>
     /// <exception cref="ArgumentException">The pattern is not a valid regular expression.</exception>
     public static Regex Compile(string pattern) => new(pattern, RegexOptions.CultureInvariant, _matchTime);
-
-    public QueueName? NameOfSettledQueue(uint id) => SettledQueues!(id);
 
     public string? MissingRole(UserRole role) => Role >= role ? null : $"\"{User}\" needs the role {UserRules.NameOf(role)}";
 

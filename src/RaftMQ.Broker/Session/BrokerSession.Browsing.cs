@@ -2,14 +2,17 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using RaftMQ.Broker.Status;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker;
 
-// Looking at messages without receiving them, and changing single messages. Each method needs the read permission.
+// Looking at messages without receiving them, and changing single messages. Each method needs the read permission. As for any
+// exclusive queue, the engine refuses changes. Only the declaring user and administrators may look at its messages.
 public sealed partial class BrokerSession
 {
     /// <summary>The most bytes of messages that one read loads. A single message may be larger.</summary>
@@ -35,9 +38,9 @@ public sealed partial class BrokerSession
     {
         // Choose the messages first, so that none is skipped when consumers take messages between two pages.
         await Caller.RequireReadAsync(queue, Aborted);
-        (uint? id, StoredMessage[] all) = await ScanAsync(engine => (
-            engine.FindQueue(queue)?.Id, UpTo(MaxSearchedBytes, engine.Messages(queue, state).Take(MaxSearchedMessages))));
-        uint queueId = id ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+        (QueueInfo? info, StoredMessage[] all) = await ScanAsync(engine => (
+            engine.FindQueue(queue), UpTo(MaxSearchedBytes, engine.Messages(queue, state).Take(MaxSearchedMessages))));
+        uint queueId = RequireBrowsable(queue, info).Id;
         (List<PeekedMessage> found, int searched, long bytes) = ([], 0, 0);
         for (int next = 0; UpTo(MaxPeekBytes, all.Skip(next)) is [_, ..] page; next += page.Length)
         {
@@ -79,22 +82,34 @@ public sealed partial class BrokerSession
     private static StoredMessage[] UpTo(long bytes, IEnumerable<StoredMessage> messages) =>
         [.. messages.TakeWhile((stored, place) => (bytes -= stored.Message.Length) >= 0 || place == 0)];
 
+    /// <param name="info">The queue in the same read as its messages, because its name may soon belong to another queue.</param>
+    private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch
+    {
+        null => throw new ProblemException(Outcomes.NoSuchQueue($"{queue}")),
+        { Owner: not 0 } when info.OwningUser != UserTag && Caller.Role != UserRole.Admin => throw new ProblemException(
+            Problem.Of(
+                Reason.NotPermitted, $"\"{queue}\" is an exclusive queue of another user",
+                "only this user and administrators may see its messages")),
+        _ => info,
+    };
+
     private async Task<PeekedMessage[]> LoadAsync(QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
     {
         await Caller.RequireReadAsync(queue, Aborted);
-        StoredMessage[]? found = null;
+        QueueInfo? seen = null;
+        StoredMessage[] found = [];
         bool[] haveGroups = [];
         BlockingMessage[]? blocking = null;
         IReadOnlyList<ReceivedMessage> messages =
             await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
-        return found is null ? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))
-            : [.. messages.Select((message, place) => new PeekedMessage(
-                message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
-                blocking?[place].Why ?? WhyParked(found[place])))];
+        RequireBrowsable(queue, seen);
+        return [.. messages.Select((message, place) => new PeekedMessage(
+            message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
+            blocking?[place].Why ?? WhyParked(found[place])))];
 
         Delivery[] Find(QueueEngine engine)
         {
-            if (engine.FindQueue(queue) is not { } info)
+            if ((seen = engine.FindQueue(queue)) is not { } info)
             {
                 return [];
             }

@@ -136,15 +136,31 @@ public sealed partial class BrokerSession
         return (received.Messages, ready);
     }
 
-    /// <summary>Settles received messages, or extends their leases.</summary>
+    /// <summary>Writes and reads the receipts of this cluster. A node that is still starting waits until it can.</summary>
+    public async ValueTask<ReceiptSigner> GetReceiptSignerAsync()
+    {
+        if (Node.Status.Secret is null)
+        {
+            await ReadAsync(static _ => true);
+        }
+
+        return Node.Status is { Secret: { } secret } status ? new ReceiptSigner(status.Cluster, secret)
+            : throw new ProblemException(new Problem(Reason.NotReady));
+    }
+
+    /// <summary>Settles received messages, or extends their leases. Needs the read permission.</summary>
     /// <returns>One result for each receipt, in their order.</returns>
     public async Task<SettleResult[]> SettleAsync(Settlement settlement)
     {
+        await Caller.RequireReadAsync(settlement.Queue, Aborted);
+
         // A queue that is deleted and created again gets a higher id. Receipts with a lower queue id name deleted messages.
-        uint newest = settlement.Receipts.Max(receipt => receipt.Queue);
-        OperationResult result = await ExecuteAsync(settlement.ToOperation(newest), $"{settlement.Queue}");
+        uint? newest = settlement.Receipts.Max(receipt => receipt?.Queue);
+        IReadOnlyList<SettleResult> settled = newest is not { } queue ? []
+            : (await ExecuteAsync(settlement.ToOperation(queue, isOfReceive: true), $"{settlement.Queue}")).Settled;
         int next = 0;
-        return [.. settlement.Receipts.Select(receipt => receipt.Queue == newest ? result.Settled[next++] : SettleResult.Gone)];
+        return [.. settlement.Receipts.Select(receipt => receipt is null ? SettleResult.Stale
+            : receipt.Value.Queue == newest ? settled[next++] : SettleResult.Gone)];
     }
 
     /// <summary>
@@ -155,9 +171,14 @@ public sealed partial class BrokerSession
     public async Task<PublishResult[]> CommitAsync(
         IReadOnlyList<Settlement> settlements, IReadOnlyList<NewMessage> messages, string? key = null)
     {
-        if (settlements.FirstOrDefault(each => each.Receipts.DistinctBy(receipt => receipt.Queue).Count() > 1) is { } stale)
+        foreach (Settlement settlement in IsOpen ? [] : settlements)
         {
-            throw new ProblemException(new Problem(Reason.StaleReceipt, $"\"{stale.Queue}\" was deleted and created again"));
+            await Caller.RequireReadAsync(settlement.Queue, Aborted);
+            if (settlement.Receipts.Any(receipt => receipt is null || receipt.Value.Queue != settlement.Receipts[0]?.Queue))
+            {
+                throw new ProblemException(new Problem(
+                    Reason.StaleReceipt, $"\"{settlement.Queue}\" was restored from a backup, or deleted and created again"));
+            }
         }
 
         int maxBytes = Limits.MaxTransactionBytes;
@@ -168,7 +189,7 @@ public sealed partial class BrokerSession
         }
 
         var transaction = new Transaction(
-            [.. settlements.Select(each => each.ToOperation(each.Receipts[0].Queue))],
+            [.. settlements.Select(each => each.ToOperation(each.Receipts[0]!.Value.Queue, isOfReceive: !IsOpen))],
             [.. messages.Select(message => message.ToOperation())])
         {
             SkipsDeletedQueues = IsOpen,
@@ -357,8 +378,9 @@ public readonly record struct ReceiveOptions(int MaxMessages, long? LeaseMs)
 }
 
 /// <summary>The outcome that a client reports for messages that it has received from one queue.</summary>
-/// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery.</param>
-public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)> Receipts)
+/// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery. Null stands for a receipt
+/// from before a restore, which is always stale.</param>
+public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)?> Receipts)
 {
     /// <summary>
     /// To extend a lease: its new duration. To release or fail a message: the delay until it is ready again. In milliseconds;
@@ -366,9 +388,10 @@ public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnl
     /// </summary>
     public long? DelayMs { get; init; }
 
-    internal Settle ToOperation(uint queue) =>
-        new(queue, Outcome, ReceiptList.Of([.. Receipts.Where(each => each.Queue == queue).Select(each => each.Receipt)]))
+    internal Settle ToOperation(uint queue, bool isOfReceive) =>
+        new(queue, Outcome, ReceiptList.Of([.. Receipts.Where(each => each?.Queue == queue).Select(each => each!.Value.Receipt)]))
         {
+            IsOfReceive = isOfReceive,
             DelayMs = DelayMs,
         };
 }

@@ -38,7 +38,11 @@ public sealed partial class BrokerSession
         uint owner = exclusive ? Id : 0;
         QueueDeclaration declaration =
             QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), host.DefaultQueueType, out string? fault);
-        var declare = new DeclareQueue(queue, declaration, owner) { MustExist = fault is not null };
+        var declare = new DeclareQueue(queue, declaration, owner)
+        {
+            OwningUser = owner == 0 ? 0 : UserTag,
+            MustExist = fault is not null,
+        };
         if (isServerNamed && declaration.Type != QueueType.Classic)
         {
             throw QueueArguments.Refused(

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Streams;
+using RaftMQ.Contracts;
 using RaftMQ.Node.Telemetry;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
@@ -17,19 +18,21 @@ public sealed partial class BrokerSession
     private Turns? _pageReads;
 
     /// <summary>Reads messages of a stream, at most 1 MiB or one larger message. Needs the read permission.</summary>
-    /// <exception cref="ProblemException">The queue is no stream, or the start is after its end.</exception>
+    /// <exception cref="ProblemException">The queue is no stream, or the start is not in this stream.</exception>
     public async Task<StreamMessages> ReadStreamAsync(QueueName queue, ReadOptions options)
     {
         await Caller.RequireReadAsync(queue, Aborted);
-        (uint id, long offset, long end) = await QueryStreamAsync(queue, (state, stream) =>
-            (stream.Id, StoredIn(stream, options.Reader) ?? options.Start.OffsetIn(stream, stream.NextOffset, NowMsOf(state)),
-                stream.NextOffset));
+        (uint id, long? stored, long start, long end, OffsetGaps gaps) = await QueryStreamAsync(queue, (state, stream) => (
+            stream.Id, StoredIn(stream, options.Reader),
+            options.Start.OffsetIn(stream, stream.NextOffset, NowMsOf(state), state.Calendar), stream.NextOffset, stream.Gaps));
+        RequireSameStream(queue, id, stored is null ? options.StreamId : null);
+        long offset = stored ?? start;
         if (offset > end)
         {
             throw Refused(new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = end }, queue);
         }
 
-        if (offset == end && options.WaitMs > 0)
+        if (gaps.CountBetween(offset, end) == 0 && options.WaitMs > 0)
         {
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
             RequestOutcome outcome = await Node.WaitForAppendAsync(id, end, options.WaitMs, waiting.Token);
@@ -44,25 +47,39 @@ public sealed partial class BrokerSession
         StreamPage? page = null;
         IReadOnlyList<ReceivedMessage> messages = ValueOf(await Node.ReadMessagesAsync(
             state => (page = StreamPage.Read(state, id, offset, options.MaxMessages))?.Deliveries ?? [], isLocal: true, Aborted));
-        long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).From - offset;
+        long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).Skipped;
 
         // A client without a name that starts at 0 only asks for everything.
         _broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
         MessageSpans.RecordDeliveries(queue, messages, _connection.Protocol);
-        return new StreamMessages(messages, page.Next, skipped);
+        return new StreamMessages(messages, new StreamPosition(page.Next, id), skipped);
     }
 
-    /// <summary>The stored offsets of a stream, by the names of their readers, and the next offset of the stream.</summary>
-    public async Task<(ImmutableSortedDictionary<Utf8Text, long> ByReader, long End)> ListOffsetsAsync(QueueName queue)
+    /// <summary>The stored offsets of a stream by the names of their readers, and the number of messages from an offset on.</summary>
+    public async Task<(ImmutableSortedDictionary<Utf8Text, long> ByReader, Func<long, long> LagOf)> ListOffsetsAsync(
+        QueueName queue)
     {
         await RequireVisibleAsync(queue.VirtualHost);
-        return await QueryStreamAsync(queue, (_, stream) => (stream.StoredOffsets, stream.NextOffset));
+        (ImmutableSortedDictionary<Utf8Text, long> byReader, long end, OffsetGaps gaps) =
+            await QueryStreamAsync(queue, (_, stream) => (stream.StoredOffsets, stream.NextOffset, stream.Gaps));
+        return (byReader, offset => gaps.CountBetween(offset, end));
     }
 
     /// <summary>Stores where a named reader continues. Needs the read permission.</summary>
     /// <param name="offset">The first message that the reader still needs. Null removes the name.</param>
-    public async Task StoreOffsetAsync(QueueName queue, Utf8Text reader, long? offset, string? key = null) =>
-        await ExecuteAsync(new StoreOffset(queue, reader, offset), $"{queue}", key);
+    /// <param name="streamId">The id of the stream in which the client has read the offset; null for any.</param>
+    public async Task StoreOffsetAsync(QueueName queue, Utf8Text reader, long? offset, uint? streamId, string? key)
+    {
+        try
+        {
+            await ExecuteAsync(new StoreOffset(queue, reader, offset) { QueueId = streamId ?? 0 }, $"{queue}", key);
+        }
+        catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.NoSuchQueue && streamId is not null)
+        {
+            RequireSameStream(queue, await QueryStreamAsync(queue, (_, stream) => stream.Id), streamId);
+            throw;
+        }
+    }
 
     /// <summary>
     /// Creates the cursor of a consumer that has just subscribed. A new named reader stores its start first, so that it misses
@@ -84,7 +101,9 @@ public sealed partial class BrokerSession
 
         (long?, long)? Locate(QueueEngine state) => state.FindStream(subscribed.QueueId) is not { } stream ? null : (
             StoredIn(stream, arguments.Reader),
-            Math.Max(arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state)), stream.FirstOffset));
+            Math.Max(
+                arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state), state.Calendar),
+                stream.FirstOffset));
     }
 
     /// <summary>
@@ -104,7 +123,7 @@ public sealed partial class BrokerSession
             {
                 if ((await Node.ReadMessagesAsync(FindToFilter, isLocal: true, stopped)).Value is { } loaded)
                 {
-                    _broker.StreamGaps.Record(stream, page?.From - offset ?? 0);
+                    _broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
                     return page is null || !arguments.HasFilter ? page : page with
                     {
                         Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
@@ -128,6 +147,14 @@ public sealed partial class BrokerSession
         if (await Node.WaitForAppendAsync(stream, end, int.MaxValue, stopped) != RequestOutcome.Replied)
         {
             await Task.Delay(_retryInterval, stopped);
+        }
+    }
+
+    private static void RequireSameStream(QueueName queue, uint id, uint? expected)
+    {
+        if (expected is not null && expected != id)
+        {
+            throw new ProblemException(new Problem(Reason.StreamReplaced) { Queue = $"{queue}" });
         }
     }
 
@@ -155,6 +182,9 @@ public sealed partial class BrokerSession
 /// <param name="MaxMessages">1 to 1,000.</param>
 public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
 {
+    /// <summary>The id of the stream to which <see cref="Start"/> belongs; null for any.</summary>
+    public uint? StreamId { get; init; }
+
     /// <summary>The name of a stored offset. The read does not change the offset.</summary>
     public Utf8Text? Reader { get; init; }
 
@@ -166,6 +196,6 @@ public readonly record struct ReadOptions(StreamStart Start, int MaxMessages)
 }
 
 /// <summary>Consecutive messages of a stream.</summary>
-/// <param name="Next">The offset at which the next read continues.</param>
+/// <param name="Next">Where the next read continues.</param>
 /// <param name="Skipped">How many messages at the wanted start had left the stream already.</param>
-public sealed record StreamMessages(IReadOnlyList<ReceivedMessage> Messages, long Next, long Skipped);
+public sealed record StreamMessages(IReadOnlyList<ReceivedMessage> Messages, StreamPosition Next, long Skipped);

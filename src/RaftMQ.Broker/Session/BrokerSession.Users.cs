@@ -144,6 +144,10 @@ public sealed partial class BrokerSession
         return (token, text);
     }
 
+    /// <summary>The tokens that have not expired. The cluster keeps the others until it needs their space.</summary>
+    public async Task<IEnumerable<Token>> ListTokensAsync() =>
+        (await GetAccountsAsync()).Tokens.Where(token => token.ExpiresMs > _broker.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+
     /// <summary>Revokes a token. Connections that have logged in with the token are closed within a second.</summary>
     public Task RevokeTokenAsync(string id) => ChangeAccountsAsync(new DeleteToken(id), "");
 

@@ -52,6 +52,9 @@ public sealed partial class BrokerSession
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
     public EngineLimits Limits => _broker.Limits;
 
+    /// <summary>The dates of log times, as this node knows them. Never waits.</summary>
+    public LogCalendar Calendar => Node.Status.Calendar;
+
     /// <summary>The id under which the cluster knows a client that stays connected; 0 for all other clients.</summary>
     public uint Id { get; private set; }
 

@@ -6,7 +6,7 @@ namespace RaftMQ.Broker.Status;
 /// <summary>A message that blocks its group. Its texts have no message content, so they need no read permission.</summary>
 /// <param name="Node">The node of the consumer that holds the message; otherwise 0.</param>
 /// <param name="HasConsumers">Whether the queue has a subscribed consumer.</param>
-internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node, bool HasConsumers)
+internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node, bool HasConsumers, LogCalendar Calendar)
 {
     public string Id => $"{Stored.Message.Entry}-{Stored.Message.Offset}";
 
@@ -25,10 +25,10 @@ internal readonly record struct BlockingMessage(StoredMessage Stored, uint Node,
         _ => $"is held by consumer {Node}-{(uint)Stored.Holder}{Until}",
     };
 
-    private string Until => Stored.UntilMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? "" : string.Create(
+    private string Until => Stored.UntilMs == long.MaxValue ? "" : string.Create(
         CultureInfo.InvariantCulture,
-        $" until {DateTimeOffset.FromUnixTimeMilliseconds(Stored.UntilMs):yyyy-MM-dd HH:mm:ss} UTC");
+        $" until {DateTimeOffset.FromUnixTimeMilliseconds(Calendar.DateOf(Stored.UntilMs)):yyyy-MM-dd HH:mm:ss} UTC");
 
     public static BlockingMessage Of(QueueEngine queues, in StoredMessage stored, int consumers) =>
-        new(stored, queues.FindRun(Holder.RunOf(stored.Holder))?.Node ?? 0, consumers > 0);
+        new(stored, queues.FindRun(Holder.RunOf(stored.Holder))?.Node ?? 0, consumers > 0, queues.Calendar);
 }

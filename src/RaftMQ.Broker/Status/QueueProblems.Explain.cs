@@ -67,7 +67,7 @@ public static partial class QueueProblems
 
     private static string Reader(OffsetResponse reader, QueueResponse info) =>
         $"the reader \"{reader.Reader}\" is {(reader.Lag == 0 ? "at the end" : $"{Plural.Of(reader.Lag, "message")} behind")}"
-        + (info.FirstOffset - reader.Offset is > 0 and long missed ? $"; the stream has removed {missed:N0} of them" : "");
+        + (reader.Lag - info.Ready is > 0 and long missed ? $"; the stream has removed {missed:N0} of them" : "");
 
     private static string? Blocked(string queue, QueueResponse info) =>
         info.Blocked == 0 ? null

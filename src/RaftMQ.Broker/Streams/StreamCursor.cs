@@ -242,7 +242,8 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
 /// <param name="From">The offset at which the read began: the wanted offset, or the first one that still exists.</param>
 /// <param name="Next">The offset at which the next read continues.</param>
 /// <param name="End">The offset that the next published message gets.</param>
-internal sealed record StreamPage(Delivery[] Deliveries, long From, long Next, long End)
+/// <param name="Skipped">How many messages from the wanted offset on had left the stream already.</param>
+internal sealed record StreamPage(Delivery[] Deliveries, long From, long Next, long End, long Skipped)
 {
     private const int MaxBytes = 1024 * 1024;
 
@@ -254,8 +255,9 @@ internal sealed record StreamPage(Delivery[] Deliveries, long From, long Next, l
             return null;
         }
 
-        offset = Math.Max(offset, stream.FirstOffset);
-        Delivery[] found = stream.Read(offset, maxMessages, MaxBytes);
-        return new StreamPage(found, offset, offset + found.Length, stream.NextOffset);
+        long from = Math.Max(offset, Math.Max(stream.OffsetFrom(offset), stream.FirstOffset));
+        Delivery[] found = stream.Read(from, maxMessages, MaxBytes);
+        long next = found is [.., var last] ? last.StreamOffset!.Value + 1 : from;
+        return new StreamPage(found, from, next, stream.NextOffset, stream.Gaps.CountBetween(offset, from));
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Broker.Streams;
@@ -12,34 +13,41 @@ public readonly record struct StreamStart
 
     private enum Kind
     {
-        BeforeEnd,
+        Next,
+        Last,
         Offset,
         Time,
         Age,
     }
 
     /// <summary>The oldest message.</summary>
-    public static StreamStart First => AtTime(0);
+    public static StreamStart First => new(Kind.Age, Message.MaxTimeMs);
 
     /// <summary>The message with this offset, from 0.</summary>
     public static StreamStart AtOffset(long offset) => new(Kind.Offset, offset);
 
-    /// <summary>The first message that was published at or after this log time, in milliseconds since 1970.</summary>
+    /// <summary>The first message that was published at or after this date, in milliseconds since 1970.</summary>
     public static StreamStart AtTime(long timeMs) => new(Kind.Time, timeMs);
 
     /// <summary>Reads <c>first</c>, <c>last</c>, <c>next</c> or an <see cref="Interval"/>; null for any other text.</summary>
     public static StreamStart? Parse(string text) => text switch
     {
         "first" => First,
-        "last" => new StreamStart(Kind.BeforeEnd, 1),
-        "next" => new StreamStart(Kind.BeforeEnd, 0),
+        "last" => new StreamStart(Kind.Last, 0),
+        "next" => new StreamStart(Kind.Next, 0),
         _ => Interval.ParseMs(text) is { } ageMs ? new StreamStart(Kind.Age, ageMs) : null,
     };
 
     /// <summary>The offset of the first message to read. Only <see cref="AtOffset"/> may be outside of the stream.</summary>
     /// <param name="end">The next offset of the stream when the reader arrived.</param>
     /// <param name="nowMs">The current log time.</param>
-    internal long OffsetIn(StreamView stream, long end, long nowMs) => _kind == Kind.Offset ? _value
-        : _kind == Kind.BeforeEnd ? Math.Max(end - _value, stream.FirstOffset)
-        : stream.OffsetAt(_kind == Kind.Age ? nowMs - _value : _value);
+    internal long OffsetIn(StreamView stream, long end, long nowMs, LogCalendar calendar) => _kind switch
+    {
+        Kind.Next => Math.Max(end, stream.FirstOffset),
+        Kind.Last => Math.Max(stream.Gaps.Before(end), stream.FirstOffset),
+        Kind.Offset => _value,
+        Kind.Time => stream.OffsetAt(calendar.LogTimeOf(_value)),
+        Kind.Age => stream.OffsetAt(nowMs - _value),
+        _ => throw new UnreachableException(),
+    };
 }

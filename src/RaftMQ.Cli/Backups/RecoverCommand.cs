@@ -295,7 +295,8 @@ internal static class RecoverCommand
         using var folder = new NewDataFolder(data);
         using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
         ServerIdentity identity = BackupRestore.Fill(
-            folder.Files, Pieces(found, progress), member, new WalOptions(), RestoreCommand.DrawId).Identity;
+            folder.Files, Pieces(found, progress), member, new WalOptions(), RestoreCommand.DrawId,
+            TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()).Identity;
         folder.Keep();
         return identity;
     }

@@ -129,7 +129,7 @@ internal static class RestoreCommand
             : new ProgressLine(Console.Error, TimeProvider.System);
         (RestoredState State, ServerIdentity Identity) filled = BackupRestore.Fill(
             folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId,
-            heap: MemoryShares.Heap);
+            TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), heap: MemoryShares.Heap);
         folder.Keep();
         return filled;
     }

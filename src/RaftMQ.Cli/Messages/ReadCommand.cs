@@ -39,7 +39,7 @@ internal static class ReadCommand
 
     /// <summary>Reads the value of <c>--from</c>. A time without a zone is UTC, like the times that commands print.</summary>
     internal static ReadStreamRequest StartOf(string text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _) || StreamStart.Parse(text) is not null
+        StreamPosition.Parse(text) is not null || StreamStart.Parse(text) is not null
             ? new ReadStreamRequest(JsonValue.Create(text))
         : DateTimeOffset.TryParseExact(
             text, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)

@@ -18,7 +18,7 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
     /// <summary>A long poll is short, because its duration counts towards <see cref="ApiClient.MaxRetrySeconds"/>.</summary>
     private const int WaitMs = 5_000;
 
-    private long? _storedOffset;
+    private StreamPosition? _stored;
 
     /// <param name="start">
     /// The first request. It must not wait: a retry of "next" would miss the messages that came during the first attempt.
@@ -34,8 +34,8 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
         {
             ApiReply<ReadStreamResponse> reply =
                 await api.ReadStreamAsync(queue, request with { MaxMessages = (int)Math.Min(left, MaxAtATime) }, stop);
-            await WriteAsync(reply, start.Reader, stop);
-            left = Math.Min(left - reply.Value.Messages.Count, end - reply.Value.Next);
+            StreamPosition next = await WriteAsync(reply, start.Reader, stop);
+            left = Math.Min(left - reply.Value.Messages.Count, end - next.Offset);
             request = new ReadStreamRequest(JsonValue.Create(reply.Value.Next), WaitMs: follows ? WaitMs : 0);
             if (!follows && reply.Value.Messages.Count == 0)
             {
@@ -44,14 +44,15 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
         }
     }
 
-    private async Task WriteAsync(ApiReply<ReadStreamResponse> reply, string? reader, CancellationToken stop)
+    private async Task<StreamPosition> WriteAsync(ApiReply<ReadStreamResponse> reply, string? reader, CancellationToken stop)
     {
         ReadStreamResponse page = reply.Value;
-        long next = page.Next - page.Messages.Count;
+        StreamPosition next = StreamPosition.Parse(page.Next) ?? throw new JsonException("\"next\" is no position in a stream");
+        next = page.Messages is [var first, ..] ? next with { Offset = first.Offset } : next;
         if (page.Skipped > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; continuing at offset {next}");
+                $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; continuing at offset {next.Offset}");
         }
 
         try
@@ -60,15 +61,17 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
             {
                 stop.ThrowIfCancellationRequested();
                 output.Write(message, json);
-                next++;
+                next = next with { Offset = message.Offset + 1 };
             }
+
+            return next;
         }
         finally
         {
-            if (reader is not null && next != _storedOffset)
+            if (reader is not null && next != _stored)
             {
                 (await api.StoreOffsetAsync(queue, reader, next, CancellationToken.None)).Required();
-                _storedOffset = next;
+                _stored = next;
             }
         }
     }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
@@ -40,12 +39,12 @@ internal static class OffsetsCommand
         };
         return command.Runs(async call =>
         {
-            if (!long.TryParse(call.Get(offset), NumberStyles.None, CultureInfo.InvariantCulture, out long number))
+            if (StreamPosition.Parse(call.Get(offset)) is not { } position)
             {
                 throw new CommandFailedException(ExitCode.Configuration, $"OFFSET is a whole number, not \"{call.Get(offset)}\"");
             }
 
-            call.Print(await call.Api.StoreOffsetAsync(call.Get(queue), call.Get(reader), number, call.Cancellation), "set");
+            call.Print(await call.Api.StoreOffsetAsync(call.Get(queue), call.Get(reader), position, call.Cancellation), "set");
         });
     }
 

@@ -38,13 +38,14 @@ internal static class BrowseEndpoints
         (List<PeekedMessage> found, int searched) = search is null ? ([.. await session.PeekAsync(name, wanted, limit)], 0)
             : await session.SearchAsync(name, wanted, search, limit);
         await MessageWriter.SendAsync(
-            context, [.. found.Select(each => Show(each, maxBodyBytes))], search is null ? "" : $",\"searched\":{searched}");
+            context, [.. found.Select(each => Show(each, maxBodyBytes, session.Calendar))],
+            search is null ? "" : $",\"searched\":{searched}");
     }
 
     /// <summary>Look at one message, with its whole payload.</summary>
     internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle) =>
         await MessageWriter.SendAsync(
-            context, [Show(await session.PeekAsync(session.QueueNamed(queue), Parse(handle)), int.MaxValue)]);
+            context, [Show(await session.PeekAsync(session.QueueNamed(queue), Parse(handle)), int.MaxValue, session.Calendar)]);
 
     /// <summary>Delete a message that no consumer holds.</summary>
     internal static Task<Ok<EmptyResponse>> DeleteMessageAsync(
@@ -71,12 +72,12 @@ internal static class BrowseEndpoints
     private static MessageHandle Parse(string handle) => MessageHandle.Parse(handle) ?? throw FieldRule.Refused(
         "handle", Reason.BadValue, "this is no handle of a message", "a peek shows the handle beside the id, such as 3.0.17");
 
-    private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes)
+    private static MessageJson Show(PeekedMessage peeked, int maxBodyBytes, LogCalendar calendar)
     {
         (ReceivedMessage message, StoredMessage stored, Utf8Text? group, string? why) = peeked;
         ReadOnlyMemory<byte> payload = message.Content.Body;
         ReadOnlyMemory<byte> shown = payload.Length <= maxBodyBytes ? payload : payload[..CutAt(payload.Span, maxBodyBytes)];
-        return new MessageJson(message, shown, writer =>
+        return new MessageJson(message, shown, calendar, writer =>
         {
             writer.WriteString("state", stored.State.ToString().ToLowerInvariant());
             writer.WriteString("handle", $"{peeked.Handle}");
@@ -93,7 +94,7 @@ internal static class BrowseEndpoints
 
             if (stored.UntilMs is > 0 and < long.MaxValue)
             {
-                writer.WriteNumber("untilMs", stored.UntilMs);
+                writer.WriteNumber("untilMs", calendar.DateOf(stored.UntilMs));
             }
 
             if (shown.Length < payload.Length)

@@ -24,6 +24,7 @@ internal sealed class MessageJson
     private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ReceivedMessage _message;
+    private readonly long _publishedMs;
     private readonly Action<Utf8JsonWriter>? _writeFirst;
     private readonly byte[]? _head;
     private readonly ReadOnlyMemory<byte> _body;
@@ -31,8 +32,10 @@ internal sealed class MessageJson
 
     /// <param name="body">The payload, or the part of the payload that is sent.</param>
     /// <param name="writeFirst">Writes the fields that come first in the JSON object, such as the receipt.</param>
-    public MessageJson(in ReceivedMessage message, ReadOnlyMemory<byte> body, Action<Utf8JsonWriter>? writeFirst = null)
+    public MessageJson(
+        in ReceivedMessage message, ReadOnlyMemory<byte> body, LogCalendar calendar, Action<Utf8JsonWriter>? writeFirst = null)
     {
+        _publishedMs = calendar.DateOf(message.Delivery.Message.PublishedMs);
         (_message, _writeFirst, _body, _isText) = (message, writeFirst, body, Utf8.IsValid(body.Span));
         ReadOnlySpan<byte> head = EncodeHead();
         (HeadBytes, _head) = (head.Length, head.Length <= MaxKeptHeadBytes ? head.ToArray() : null);
@@ -69,7 +72,7 @@ internal sealed class MessageJson
         return head.WrittenSpan;
     }
 
-    private static void WriteFields(Utf8JsonWriter writer, in ReceivedMessage message)
+    private void WriteFields(Utf8JsonWriter writer, in ReceivedMessage message)
     {
         Message stored = message.Delivery.Message;
         if (message.Delivery.StreamOffset is { } offset)
@@ -78,7 +81,7 @@ internal sealed class MessageJson
         }
 
         writer.WriteString("id", $"{stored.Entry}-{stored.Offset}");
-        writer.WriteNumber("publishedMs", stored.PublishedMs);
+        writer.WriteNumber("publishedMs", _publishedMs);
         writer.WriteNumber("failures", stored.Failures);
         writer.WriteBoolean("redelivered", stored.IsRedelivered);
         (Utf8Text exchange, Utf8Text routingKey) = message.Delivery.Origin is { } origin ? (origin.Exchange, origin.RoutingKey)

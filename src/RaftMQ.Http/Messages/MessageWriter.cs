@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
@@ -22,12 +23,10 @@ internal static class MessageWriter
 
     /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
     public static Task SendReceivedAsync(
-        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received) => SendAsync(
-        context,
-        [
-            .. received.Select(message => new MessageJson(
-                message, message.Content.Body, writer => writer.WriteString("receipt", ReceiptOf(queue, message)))),
-        ]);
+        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received, ReceiptSigner signer, LogCalendar calendar) =>
+        SendAsync(context, [.. received.Select(message => new MessageJson(
+            message, message.Content.Body, calendar,
+            writer => writer.WriteString("receipt", signer.Write(queue, message.Delivery))))]);
 
     /// <summary>Sends <c>{"messages":[…]}</c>.</summary>
     /// <param name="moreFields">The JSON of further fields, with a leading comma.</param>
@@ -63,7 +62,8 @@ internal static class MessageWriter
     /// <summary>
     /// Sends the payload of one message as the response body, without JSON. If there is no message, the status is 204.
     /// </summary>
-    public static async Task SendRawAsync(HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received)
+    public static async Task SendRawAsync(
+        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received, ReceiptSigner signer)
     {
         HttpResponse response = context.Response;
         response.Headers.CacheControl = "no-store";
@@ -78,7 +78,7 @@ internal static class MessageWriter
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
         response.ContentType = properties.ContentType is { } type && IsPrintable(type) ? type : UnknownType;
         response.ContentLength = message.Content.Body.Length;
-        response.Headers[HeaderNames.Receipt] = ReceiptOf(queue, message);
+        response.Headers[HeaderNames.Receipt] = signer.Write(queue, message.Delivery);
         response.Headers[HeaderNames.Id] = $"{stored.Entry}-{stored.Offset}";
         response.Headers[HeaderNames.Failures] = stored.Failures.ToString(CultureInfo.InvariantCulture);
         foreach ((string name, string value) in HeadersOf(properties))
@@ -115,7 +115,4 @@ internal static class MessageWriter
     }
 
     private static bool IsPrintable(string text) => !text.AsSpan().ContainsAnyExceptInRange(' ', '~');
-
-    private static string ReceiptOf(QueueName queue, in ReceivedMessage message) =>
-        ReceiptText.Of(queue, message.Delivery.Queue, message.Receipt);
 }

@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 
@@ -20,7 +21,7 @@ internal static class ReceiveEndpoints
     /// RaftMQ-Header-NAME.
     /// </param>
     /// <response code="204">With raw=true: there is no message.</response>
-    internal static Task ReceiveAsync(
+    internal static async Task ReceiveAsync(
         HttpContext context, HttpService service, BrokerSession session, string queue, JsonBody<ReceiveMessagesRequest> body,
         IdempotencyKey key, bool raw = false)
     {
@@ -36,10 +37,11 @@ internal static class ReceiveEndpoints
             WaitMs = request.WaitMs,
             StopWaiting = service.Connections.Draining,
         };
-        return session.ReceiveAsync(
+        ReceiptSigner signer = await session.GetReceiptSignerAsync();
+        await session.ReceiveAsync(
             name, options,
-            messages => raw ? MessageWriter.SendRawAsync(context, name, messages)
-                : MessageWriter.SendReceivedAsync(context, name, messages),
+            messages => raw ? MessageWriter.SendRawAsync(context, name, messages, signer)
+                : MessageWriter.SendReceivedAsync(context, name, messages, signer, session.Calendar),
             key.Text);
     }
 }

@@ -1,4 +1,5 @@
 using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
@@ -23,7 +24,7 @@ internal static class SettleEndpoints
     internal static async Task SettleAsync(
         HttpContext context, BrokerSession session, string queue, JsonBody<SettleMessagesRequest> body)
     {
-        Settlement settlement = SettlementOf(session.QueueNamed(queue), body.Value);
+        Settlement settlement = SettlementOf(session.QueueNamed(queue), body.Value, await session.GetReceiptSignerAsync());
         SettleResult[] settled = await session.SettleAsync(settlement);
         string[] results = Array.ConvertAll(settled, result => result.ToString().ToLowerInvariant());
 
@@ -50,9 +51,9 @@ internal static class SettleEndpoints
             throw JsonBody.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
         }
 
-        uint host = session.VirtualHost.Id;
+        (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.GetReceiptSignerAsync());
         PublishResult[] results = await session.CommitAsync(
-            [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle))],
+            [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))],
             [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish))],
             key.Text);
         var response = new PublishResponse(
@@ -60,7 +61,7 @@ internal static class SettleEndpoints
         JsonResponse.WriteRecord(context.Response, StatusCodes.Status200OK, response);
     }
 
-    private static Settlement SettlementOf(QueueName queue, SettleMessagesRequest request)
+    private static Settlement SettlementOf(QueueName queue, SettleMessagesRequest request, ReceiptSigner signer)
     {
         SettleOutcome outcome = Enum.Parse<SettleOutcome>(request.Outcome, ignoreCase: true);
         if (request.DelayMs is not null && outcome is not (SettleOutcome.Release or SettleOutcome.Fail))
@@ -73,12 +74,7 @@ internal static class SettleEndpoints
             throw new ProblemException(Problem.Of(Reason.BadValue, "visibilityTimeoutMs is only for extend"));
         }
 
-        (uint Queue, Receipt Receipt)[] receipts =
-        [
-            .. request.Receipts.Select((text, place) => ReceiptText.Read(queue, text)
-                ?? throw new ProblemException(new Problem(Reason.BadReceipt, $"receipts[{place}] is not one of \"{queue}\""))),
-        ];
-        return new Settlement(queue, outcome, receipts)
+        return new Settlement(queue, outcome, [.. request.Receipts.Select((text, place) => signer.Read(queue, text, place))])
         {
             DelayMs = outcome != SettleOutcome.Extend ? request.DelayMs
                 : request.VisibilityTimeoutMs ?? ReceiveMessagesRequest.DefaultVisibilityTimeoutMs,

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.ComponentModel.DataAnnotations;
-using System.Globalization;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Streams;
@@ -30,14 +29,15 @@ internal static class StreamEndpoints
         ReadStreamRequest request = body.Value;
         var options = new ReadOptions(StartOf(request), request.MaxMessages)
         {
+            StreamId = StreamPosition.Parse($"{request.From}")?.StreamId,
             Reader = request.Reader is { } reader ? NameOf(reader) : null,
             WaitMs = request.WaitMs,
             StopWaiting = service.Connections.Draining,
         };
         StreamMessages read = await session.ReadStreamAsync(session.QueueNamed(queue), options);
         await MessageWriter.SendAsync(
-            context, [.. read.Messages.Select(message => new MessageJson(message, message.Content.Body))],
-            $",\"next\":{read.Next},\"skipped\":{read.Skipped}");
+            context, [.. read.Messages.Select(message => new MessageJson(message, message.Content.Body, session.Calendar))],
+            $",\"next\":\"{read.Next}\",\"skipped\":{read.Skipped}");
     }
 
     /// <summary>List the named readers of a stream, with their offsets and lags.</summary>
@@ -46,10 +46,11 @@ internal static class StreamEndpoints
     internal static async Task<Ok<OffsetListResponse>> ListOffsetsAsync(
         BrokerSession session, string queue, [Range(1, 100)] int limit = 100, string? after = null)
     {
-        (ImmutableSortedDictionary<Utf8Text, long> all, long end) = await session.ListOffsetsAsync(session.QueueNamed(queue));
+        (ImmutableSortedDictionary<Utf8Text, long> all, Func<long, long> lagOf) =
+            await session.ListOffsetsAsync(session.QueueNamed(queue));
         var last = Utf8Text.Of(after ?? "");
         OffsetResponse[] found = [.. all.SkipWhile(each => all.KeyComparer.Compare(each.Key, last) <= 0).Take(limit + 1)
-            .Select(each => new OffsetResponse($"{each.Key}", each.Value, end - each.Value))];
+            .Select(each => new OffsetResponse($"{each.Key}", each.Value, lagOf(each.Value)))];
         string? next = found.Length > limit ? found[limit - 1].Reader : null;
         return TypedResults.Ok(new OffsetListResponse([.. found.Take(limit)], next, all.Count));
     }
@@ -57,9 +58,10 @@ internal static class StreamEndpoints
     /// <summary>Show where a named reader continues.</summary>
     internal static async Task<Ok<OffsetResponse>> GetOffsetAsync(BrokerSession session, string queue, string reader)
     {
-        (ImmutableSortedDictionary<Utf8Text, long> all, long end) = await session.ListOffsetsAsync(session.QueueNamed(queue));
+        (ImmutableSortedDictionary<Utf8Text, long> all, Func<long, long> lagOf) =
+            await session.ListOffsetsAsync(session.QueueNamed(queue));
         return all.TryGetValue(NameOf(reader), out long offset)
-            ? TypedResults.Ok(new OffsetResponse(reader, offset, end - offset))
+            ? TypedResults.Ok(new OffsetResponse(reader, offset, lagOf(offset)))
             : throw new ProblemException(new Problem(Reason.NoSuchOffset) { Queue = queue });
     }
 
@@ -67,7 +69,10 @@ internal static class StreamEndpoints
     internal static async Task<Ok<EmptyResponse>> StoreOffsetAsync(
         BrokerSession session, string queue, string reader, JsonBody<StoreOffsetRequest> body, IdempotencyKey key)
     {
-        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), body.Value.Offset, key.Text);
+        StreamPosition position = StreamPosition.Parse($"{body.Value.Offset}") ?? throw FieldRule.Refused(
+            "offset", Reason.BadValue, "the field \"offset\" names no place in a stream",
+            "use \"next\" of the last read, or an offset from 0");
+        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), position.Offset, position.StreamId, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -75,7 +80,7 @@ internal static class StreamEndpoints
     internal static async Task<Ok<EmptyResponse>> DeleteOffsetAsync(
         BrokerSession session, string queue, string reader, IdempotencyKey key)
     {
-        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), offset: null, key.Text);
+        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), offset: null, streamId: null, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -87,8 +92,7 @@ internal static class StreamEndpoints
     {
         (null, null) => StreamStart.First,
         (null, long timeMs) => StreamStart.AtTime(timeMs),
-        (string text, null) when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long offset) =>
-            StreamStart.AtOffset(offset),
+        (string text, null) when StreamPosition.Parse(text) is { } position => StreamStart.AtOffset(position.Offset),
         (string text, null) => StreamStart.Parse(text) ?? throw FieldRule.Refused(
             "from", Reason.BadValue, "the field \"from\" names no place in a stream",
             "use first, last, next, an offset from 0, or an interval such as 90s, 15m, 1h or 7D"),

@@ -32,9 +32,9 @@ internal static class TokenEndpoints
         return TypedResults.Ok(new EmptyResponse());
     }
 
-    /// <summary>List the tokens, without their secrets.</summary>
+    /// <summary>List the tokens that have not expired, without their secrets.</summary>
     internal static async Task<Ok<TokenListResponse>> ListTokensAsync(BrokerSession session) =>
-        TypedResults.Ok(new TokenListResponse([.. (await session.GetAccountsAsync()).Tokens.Select(ResponseOf)]));
+        TypedResults.Ok(new TokenListResponse([.. (await session.ListTokensAsync()).Select(ResponseOf)]));
 
     /// <summary>Create a token.</summary>
     /// <response code="201">The token. Only this response has its secret.</response>

@@ -5,7 +5,7 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Adds a token, and removes the expired tokens.</summary>
+/// <summary>Adds a token. If there is no space for it, the expired tokens are removed first.</summary>
 public readonly record struct AddToken(Token Token) : IOperation<AddToken>
 {
     /// <inheritdoc/>

@@ -11,6 +11,15 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct AdvanceTime : IOperation<AdvanceTime>
 {
+    /// <summary>
+    /// The log time since which the leader has served clients without a break. A queue is unused only from this time on, because
+    /// its clients may have been unable to connect before.
+    /// </summary>
+    public long ServingSinceMs { get; init; }
+
+    /// <summary>A step for the <see cref="LogCalendar"/>; null unless the wall clocks have changed.</summary>
+    public ClockStep? Step { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.AdvanceTime;
 
@@ -26,11 +35,15 @@ public readonly record struct AdvanceTime : IOperation<AdvanceTime>
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 
-    RequestResult IOperation.Execute(RequestRules rules) => rules.Time.Execute();
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Time.Execute(this);
 
     void IOperation.Write(PayloadWriter writer)
     {
+        writer.Number(ServingSinceMs);
+        writer.Flag(Step is not null);
+        Step?.Write(writer);
     }
 
-    static AdvanceTime IOperation<AdvanceTime>.Read(ref PayloadReader reader) => default;
+    static AdvanceTime IOperation<AdvanceTime>.Read(ref PayloadReader reader) =>
+        new() { ServingSinceMs = reader.Number(Message.MaxTimeMs), Step = reader.Flag() ? ClockStep.Read(ref reader) : null };
 }

@@ -22,6 +22,9 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     /// <summary>The settings that the queue has if no policy applies.</summary>
     public QueueSettings Settings => Declaration.Settings;
 
+    /// <summary>The user who has declared an exclusive queue, as a tag from <see cref="User.TagOf"/>. Otherwise 0.</summary>
+    public ulong OwningUser { get; init; }
+
     /// <summary>Whether the request is refused if the queue exists, with any settings.</summary>
     public bool MustBeNew { get; init; }
 
@@ -55,6 +58,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     {
         writer.Name(Queue);
         writer.Number(Owner);
+        writer.UInt64(OwningUser);
         writer.Flag(MustBeNew);
         writer.Flag(MustExist);
         Declaration.Write(writer);
@@ -63,8 +67,13 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     static DeclareQueue IOperation<DeclareQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
-        uint owner = reader.SmallNumber();
+        (uint owner, ulong user) = (reader.SmallNumber(), reader.UInt64());
         (bool mustBeNew, bool mustExist) = (reader.Flag(), reader.Flag());
-        return new DeclareQueue(queue, QueueDeclaration.Read(ref reader), owner) { MustBeNew = mustBeNew, MustExist = mustExist };
+        return new DeclareQueue(queue, QueueDeclaration.Read(ref reader), owner)
+        {
+            OwningUser = user,
+            MustBeNew = mustBeNew,
+            MustExist = mustExist,
+        };
     }
 }

@@ -45,6 +45,7 @@ public enum OperationKind : byte
     StoreOffset = 35,
     ChangeMessage = 36,
     PauseQueue = 37,
+    SkipIds = 38,
 #pragma warning restore CS1591
 }
 
@@ -113,6 +114,7 @@ internal abstract class OperationType(OperationTraits traits)
         OperationKind.StoreOffset => new Of<StoreOffset>(),
         OperationKind.ChangeMessage => new Of<ChangeMessage>(),
         OperationKind.PauseQueue => new Of<PauseQueue>(),
+        OperationKind.SkipIds => new Of<SkipIds>(),
     };
 #pragma warning restore CS8524
 

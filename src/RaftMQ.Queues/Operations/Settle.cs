@@ -22,6 +22,12 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
     /// </summary>
     public long? DelayMs { get; init; }
 
+    /// <summary>
+    /// Whether the receipts come from receive requests without a consumer, as all receipts of HTTP do. Such a receipt is stale
+    /// while a consumer holds the message, even if the delivery count has wrapped to the same value.
+    /// </summary>
+    public bool IsOfReceive { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Settle;
 
@@ -33,8 +39,8 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
 
     string? IOperation.QueueText => null;
 
-    string? IOperation.MissingPermission(IRights rights) =>
-        rights.NameOfSettledQueue(Queue) is { } queue ? rights.MissingOnQueue(Access.Read, queue) : null;
+    // Only a client that has received a message has its receipt. As in RabbitMQ, an acknowledgement needs no further permission.
+    string? IOperation.MissingPermission(IRights rights) => null;
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
 
@@ -44,6 +50,7 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
     {
         writer.Number(Queue);
         writer.Byte((byte)Outcome);
+        writer.Flag(IsOfReceive);
         writer.Number(DelayMs + 1 ?? 0);
         writer.Number(Receipts.Count);
         writer.Bytes(Receipts.Encoded.Span);
@@ -53,8 +60,13 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
     {
         uint queue = reader.SmallNumber();
         var outcome = (SettleOutcome)reader.Byte();
+        bool isOfReceive = reader.Flag();
         long delay = reader.Number(EngineLimits.MaxDelayMs + 1);
-        var settle = new Settle(queue, outcome, ReceiptList.Read(ref reader)) { DelayMs = delay == 0 ? null : delay - 1 };
+        var settle = new Settle(queue, outcome, ReceiptList.Read(ref reader))
+        {
+            IsOfReceive = isOfReceive,
+            DelayMs = delay == 0 ? null : delay - 1,
+        };
         reader.Require(
             outcome switch
             {

@@ -43,7 +43,7 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
 
     string? IOperation.QueueText => null;
 
-    string? IOperation.MissingPermission(IRights rights) => Settles.Cast<IOperation>().Concat(Publishes.Cast<IOperation>())
+    string? IOperation.MissingPermission(IRights rights) => Publishes.Cast<IOperation>()
         .Select(part => part.MissingPermission(rights)).FirstOrDefault(missing => missing is not null);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => default;

@@ -80,10 +80,19 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
             each.User == delete.User && each.VirtualHost == delete.VirtualHost
             && (delete.Exchange is null || each.Exchange == delete.Exchange)));
 
-    public RequestResult Execute(in AddToken add) => Accounts.FindUser(add.Token.User) is null
-        ? Refused(Refusal.NoSuchUser)
-        : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < state.NowMs) })
-            .With(add.Token));
+    public RequestResult Execute(in AddToken add)
+    {
+        if (Accounts.FindUser(add.Token.User) is null)
+        {
+            return Refused(Refusal.NoSuchUser);
+        }
+
+        // Remove expired tokens only when their space is needed. The date may be wrong, and a removal cannot be undone.
+        RequestResult result = Change(Accounts.With(add.Token));
+        long dateMs = state.Calendar.DateOf(state.NowMs);
+        return result.Refusal == Refusal.None ? result
+            : Change((Accounts with { TokenSet = Accounts.TokenSet.Without(token => token.ExpiresMs < dateMs) }).With(add.Token));
+    }
 
     public RequestResult Execute(in DeleteToken delete) => Accounts.FindToken(delete.Id) is null
         ? Refused(Refusal.NoSuchToken)

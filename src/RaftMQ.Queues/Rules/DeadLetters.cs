@@ -213,12 +213,13 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
 
     private Origin OriginAfter(Queue queue, Origin? before, DeathReason reason, DeadLetterTarget target)
     {
-        var death = (before, queue, reason, state.NowMs / 1_000, target);
+        long dateMs = state.Calendar.DateOf(state.NowMs);
+        var death = (before, queue, reason, dateMs / 1_000, target);
         if (_lastOrigin is null || death != _last)
         {
             var name = new Utf8Text(queue.Name.Utf8);
             bool isQuorum = queue.Settings.Type == QueueType.Quorum;
-            _lastOrigin = (before ?? Origin.Of(default, name)).After(name, reason, state.NowMs, target, isQuorum);
+            _lastOrigin = (before ?? Origin.Of(default, name)).After(name, reason, dateMs, target, isQuorum);
             _last = death!;
         }
 

@@ -6,7 +6,8 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Executes <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/>, <see cref="DeleteQueue"/> and <see cref="StoreOffset"/>.
+/// Executes the operations on whole queues, such as <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and
+/// <see cref="DeleteQueue"/>.
 /// </summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
@@ -28,6 +29,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             {
                 Declaration = declare.Declaration,
                 Settings = declare.Settings,
+                OwningUser = declare.OwningUser,
             };
             state.Queues.NextId = queue.Id + 1;
             scope.Work += state.Policies.Apply(queue);
@@ -138,6 +140,28 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         queue.Offsets = queue.Offsets.With(queue.Id, store.Reader, store.Offset);
         scope.Change(queue);
         return new RequestResult { Declared = new(queue.Id, isNew) };
+    }
+
+    /// <summary>
+    /// All new values are derived from the index of the entry, which a restore derives from the date. So a second restore of the
+    /// same backup does not repeat the values of the first restore.
+    /// </summary>
+    public RequestResult SkipIds()
+    {
+        foreach (Queue queue in state.Queues.InOrder)
+        {
+            // 16 messages for each possible entry: 1.6 million a second. The result is below 2⁵³, so JSON represents it exactly.
+            ulong next = Math.Max(16 * state.LastIndex, queue.NextSequence + uint.MaxValue);
+            queue.Gaps = queue.IsStream ? queue.Gaps.With((long)queue.NextSequence - 1, (long)next - 1) : queue.Gaps;
+            queue.NextSequence = next;
+            state.Queues.Reindex(queue);
+        }
+
+        // These ids have only 32 bits, and wrap. So they cannot follow the date, and skip 2²⁷ to 2²⁸ values instead.
+        uint skipped = (1U << 27) + (uint)(RecordHash.Of(Identity.Engine, state.LastIndex) >> 37);
+        state.Queues.NextId += skipped;
+        state.Topology.NextBinding += skipped;
+        return default;
     }
 
     private static RequestResult? CheckFixed(SettingChanges changes, QueueType type) =>

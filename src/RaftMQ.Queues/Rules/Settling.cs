@@ -27,7 +27,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
     }
 
     /// <summary>The result that settling a receipt would have. Changes nothing.</summary>
-    public static SettleResult Check(Queue queue, SettleOutcome outcome, Receipt receipt, out StoredMessage stored)
+    public static SettleResult Check(Queue queue, in Settle settle, Receipt receipt, out StoredMessage stored)
     {
         if (!queue.Messages.TryGet(receipt.Position, out stored))
         {
@@ -37,14 +37,15 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         // If the lease has expired, the message has already returned to the queue. For such a message, only Accept, Reject and
         // Discard are still allowed.
         bool isLate = Holder.IsQueue(stored.Holder)
-            && outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
-        return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate
+            && settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
+        bool isForeign = settle.IsOfReceive && !Holder.IsQueue(stored.Holder) && !Holder.IsReceive(stored.Holder);
+        return stored.Message.DeliveryCount != receipt.DeliveryCount || stored.Message.IsReceiptClosed || isLate || isForeign
             ? SettleResult.Stale : SettleResult.Done;
     }
 
     private SettleResult SettleOne(Queue queue, in Settle settle, Receipt receipt)
     {
-        SettleResult result = Check(queue, settle.Outcome, receipt, out StoredMessage stored);
+        SettleResult result = Check(queue, settle, receipt, out StoredMessage stored);
         if (result != SettleResult.Done)
         {
             return result;

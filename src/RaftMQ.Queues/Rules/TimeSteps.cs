@@ -1,10 +1,11 @@
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>
-/// Executes <see cref="Operations.AdvanceTime"/>. First handles deadlines that have passed, and then continues work that earlier
+/// Executes <see cref="AdvanceTime"/>. First handles deadlines that have passed, and then continues work that earlier
 /// requests left unfinished. Both parts have a budget.
 /// </summary>
 internal sealed class TimeSteps(
@@ -13,8 +14,12 @@ internal sealed class TimeSteps(
     /// <summary>The maximum number of queues that evict expired deduplication ids in one AdvanceTime.</summary>
     private const int MaxDrops = 1_000;
 
-    public RequestResult Execute()
+    private long _servingSinceMs;
+
+    public RequestResult Execute(in AdvanceTime advance)
     {
+        _servingSinceMs = Math.Min(advance.ServingSinceMs, state.NowMs);
+        state.Calendar = advance.Step is { } step ? state.Calendar.With(step) : state.Calendar;
         cleanup.Continue();
         ForgetKeys();
         Share([.. state.VirtualHosts.States.Where(host => state.Queues.FirstDue(host, state.NowMs) is not null)], DoDue);
@@ -91,6 +96,12 @@ internal sealed class TimeSteps(
             {
                 moves.Detach(queue, ready);
                 moves.GiveUp(queue, ready.Position, ready.Message, DeathReason.Expired);
+            }
+            else if (queue.UnusedAtMs <= state.NowMs && queue.UsedAtMs < _servingSinceMs)
+            {
+                // The clients of the queue may have been unable to connect. Give them the whole time again.
+                queue.UsedAtMs = _servingSinceMs;
+                queue.KeptUntilMs = queue.KeptUntilMs == 0 ? 0 : _servingSinceMs + EngineLimits.SubscribeGraceMs;
             }
             else if (queue.UnusedAtMs <= state.NowMs)
             {

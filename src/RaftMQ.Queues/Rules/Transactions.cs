@@ -102,7 +102,7 @@ internal sealed class Transactions(EngineState state, RequestScope scope, Settli
         foreach (Receipt receipt in settle.Receipts)
         {
             if (queue is null
-                || Settling.Check(queue, settle.Outcome, receipt, out StoredMessage stored) != SettleResult.Done
+                || Settling.Check(queue, settle, receipt, out StoredMessage stored) != SettleResult.Done
                 || !_settled.Add((settle.Queue, receipt.Position)))
             {
                 return false;

@@ -13,6 +13,8 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
     /// </summary>
     public long MemoryBytes { get; private init; }
 
+    public LogCalendar Calendar { get; private init; } = LogCalendar.Initial;
+
     public uint NextQueue { get; private init; }
 
     public ulong NextConsumer { get; private init; }
@@ -29,6 +31,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         new(state.LastIndex, state.NowMs, state.LogHash, state.Limits, state.Deleted)
         {
             MemoryBytes = state.MemoryBytes,
+            Calendar = state.Calendar,
             NextQueue = state.Queues.NextId,
             NextConsumer = state.Consumers.NextSince,
             NextRun = state.Runs.NextId,
@@ -45,6 +48,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
         LimitChanges.To(Limits).Write(writer);
         QueueRecord.Write(writer, Deleted);
         writer.Number(MemoryBytes);
+        Calendar.Write(writer);
         writer.Number(NextQueue);
         writer.UInt64(NextConsumer);
         writer.Number(NextRun);
@@ -62,6 +66,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
             QueueRecord.ReadCounters(ref reader))
         {
             MemoryBytes = reader.Number(long.MaxValue),
+            Calendar = LogCalendar.Read(ref reader),
             NextQueue = reader.SmallNumber(),
             NextConsumer = reader.UInt64(),
             NextRun = reader.SmallNumber(),
@@ -73,7 +78,7 @@ internal sealed record EngineRecord(ulong LastIndex, long NowMs, ulong LogHash, 
     public void Restore(EngineState state)
     {
         (state.LastIndex, state.NowMs, state.LogHash) = (LastIndex, NowMs, LogHash);
-        (state.Limits, state.Deleted) = (Limits, Deleted);
+        (state.Limits, state.Deleted, state.Calendar) = (Limits, Deleted, Calendar);
         (state.Queues.NextId, state.Consumers.NextSince, state.Runs.NextId) = (NextQueue, NextConsumer, NextRun);
         state.VirtualHosts.NextId = NextVirtualHost;
         (state.Topology.NextExchange, state.Topology.NextBinding) = (NextExchange, NextBinding);

@@ -6,7 +6,11 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The scalars of a <see cref="Queue"/>.</summary>
 internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Declared, ulong Owner, QueueCounters Counters)
 {
+    public ulong OwningUser { get; private init; }
+
     public ulong NextSequence { get; private init; }
+
+    public OffsetGaps Gaps { get; private init; } = OffsetGaps.None;
 
     public ulong LastServed { get; private init; }
 
@@ -40,7 +44,9 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public static QueueRecord Of(Queue queue) => new(queue.Id, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
     {
+        OwningUser = queue.OwningUser,
         NextSequence = queue.NextSequence,
+        Gaps = queue.Gaps,
         LastServed = queue.LastServed,
         LastTurn = queue.LastTurn,
         Active = queue.Active?.Id ?? 0,
@@ -62,7 +68,9 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         Declared.Write(writer);
         writer.UInt64(Owner);
         Write(writer, Counters);
+        writer.UInt64(OwningUser);
         writer.UInt64(NextSequence);
+        Gaps.Write(writer);
         writer.UInt64(LastServed);
         writer.UInt64(LastTurn);
         writer.UInt64(Active);
@@ -84,7 +92,9 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
         return new QueueRecord(id, name, declared, reader.UInt64(), ReadCounters(ref reader))
         {
+            OwningUser = reader.UInt64(),
             NextSequence = reader.UInt64(),
+            Gaps = OffsetGaps.Read(ref reader),
             LastServed = reader.UInt64(),
             LastTurn = reader.UInt64(),
             Active = reader.UInt64(),
@@ -109,7 +119,9 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             Declaration = Declared,
             Settings = Declared.Settings,
             Counters = Counters,
+            OwningUser = OwningUser,
             NextSequence = NextSequence,
+            Gaps = Gaps,
             LastServed = LastServed,
             LastTurn = LastTurn,
             Active = state.Consumers.Find(Active),

@@ -16,11 +16,11 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     public const byte Format = 1;
 
     // The maximum lengths of records. A number takes one byte for each 7 bits.
-    private const int MaxHeadBytes = 264;
+    private const int MaxHeadBytes = 264 + LogCalendar.MaxEncodedBytes;
     private const int MaxAccountHeadBytes = 24;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 64;
-    private const int MaxQueueBytes = 420;
+    private const int MaxQueueBytes = 428 + OffsetGaps.MaxEncodedBytes;
     private const int MaxGroupBytes = 10 + 8;
     private const int MaxOffsetBytes = 256 + 9;
 

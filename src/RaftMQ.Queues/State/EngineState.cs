@@ -37,6 +37,8 @@ internal sealed class EngineState
     /// <summary>The log time of the last entry, in milliseconds. All rules use it as the current time.</summary>
     public long NowMs { get; set; }
 
+    public LogCalendar Calendar { get; set; } = LogCalendar.Initial;
+
     /// <summary>
     /// The hash of the payloads of all entries. The hash covers the contents of messages, which are not in the state.
     /// </summary>

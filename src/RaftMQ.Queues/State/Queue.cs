@@ -23,6 +23,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>The session that owns an exclusive queue; otherwise 0.</summary>
     public ulong Owner => owner;
 
+    /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
+    public ulong OwningUser { get; init; }
+
     /// <summary>The type and the arguments, including the changes that were made after the declaration.</summary>
     public required QueueDeclaration Declaration { get; set; }
 
@@ -39,6 +42,8 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     public HashSet<Binding> Bindings => field ??= [];
 
     public ulong NextSequence { get; set; } = 1;
+
+    public OffsetGaps Gaps { get; set; } = OffsetGaps.None;
 
     /// <summary>
     /// The highest <see cref="Consumer.Turn"/> of any consumer that got a message while the queue had several subscribed
@@ -374,5 +379,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         OperatorPolicy = OperatorPolicy?.Name,
         Policy = Policy?.Name,
         Subscribed = Consumers.Subscribed,
+        OwningUser = OwningUser,
+        Offsets = IsStream ? (new StreamView(this, nowMs: 0).FirstOffset, (long)NextSequence - 1) : null,
     };
 }

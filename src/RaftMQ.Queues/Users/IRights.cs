@@ -16,9 +16,6 @@ public interface IRights
     /// <summary>Whether the user has any topic permission. If not, the check of a message need not read its headers.</summary>
     bool HasTopicPermissions { get; }
 
-    /// <summary>The name of the queue whose messages the operation settles; null if the queue was deleted.</summary>
-    QueueName? NameOfSettledQueue(uint id);
-
     /// <summary>Requires this role or a higher role.</summary>
     string? MissingRole(UserRole role);
 

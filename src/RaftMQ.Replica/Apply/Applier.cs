@@ -51,6 +51,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
             snapshots.OnApplied(entry);
             if (entry.Kind == EntryKind.Bootstrap)
             {
+                context.Secret = BootstrapEntry.Decode(entry.Payload).Secret;
                 CompareLimits();
             }
 
@@ -81,6 +82,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
     public void Restore(RestoredState restored)
     {
         context.Applied = restored.Metadata.Last;
+        context.Secret = BootstrapEntry.Decode(restored.Metadata.Configurations[0].Payload).Secret;
         snapshots.Restore(restored);
         CompareLimits();
     }

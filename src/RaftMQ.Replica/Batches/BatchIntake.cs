@@ -76,7 +76,7 @@ internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
             _order.BeginTerm();
         }
 
-        while (context.LeadsWithFullState && _waiting.TryPeek(out (ServerId From, ReadOnlyMemory<byte> Entry) next)
+        while (context.MayPropose && _waiting.TryPeek(out (ServerId From, ReadOnlyMemory<byte> Entry) next)
             && TryAppend(next.From, next.Entry))
         {
             _waiting.Dequeue();

@@ -23,7 +23,7 @@ internal sealed class MemoryLimit(ReplicaContext context)
     public void Update()
     {
         bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        if (!context.LeadsWithFullState || isUnderWay)
+        if (!context.MayPropose || isUnderWay)
         {
             return;
         }

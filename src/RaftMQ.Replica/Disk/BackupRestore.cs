@@ -1,4 +1,6 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Storage;
 using RaftMQ.Storage.Bodies;
@@ -12,16 +14,27 @@ namespace RaftMQ.Replica.Disk;
 
 /// <summary>
 /// Creates the data folder of a new one-node cluster from a backup. The new cluster has its own id, so that members of the old
-/// cluster cannot join it. The identity file is written last, and no node starts with the folder until that file exists.
+/// cluster cannot join it. It also repeats no receipt, message id or offset of the old cluster (docs/decisions/0058). The
+/// identity file is written last, and no node starts with the folder until that file exists.
 /// </summary>
 public static class BackupRestore
 {
+    /// <summary>The beginning of 2026, in milliseconds since 1970.</summary>
+    private const long EpochMs = 1_767_225_600_000;
+
+    /// <summary>More than a cluster can commit.</summary>
+    private const long EntriesPerMs = 100;
+
+    /// <summary>Half of the indexes that a message can name, so that a clock that is far ahead leaves enough indexes.</summary>
+    private const long MaxIndexOfDate = 1L << 47;
+
     /// <summary>Restores a backup into an empty folder.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
     /// <param name="pieces">The backup, in pieces of any size.</param>
     /// <param name="member">The node. Its incarnation is chosen here.</param>
     /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random number with each call, never zero.</param>
+    /// <param name="dateMs">The wall clock, in milliseconds since 1970.</param>
     /// <param name="understands">The supported cluster versions; null for those of this program.</param>
     /// <param name="heap">The memory of the process; null for no limit. A larger state is refused.</param>
     /// <returns>The restored state and the new identity of the folder.</returns>
@@ -32,12 +45,12 @@ public static class BackupRestore
     /// <exception cref="StorageFailedException">The disk failed.</exception>
     public static (RestoredState State, ServerIdentity Identity) Fill(
         IFileSystem files, IEnumerable<ReadOnlyMemory<byte>> pieces, Member member, WalOptions options, Func<ulong> drawId,
-        ClusterVersions? understands = null, Heap? heap = null)
+        long dateMs, ClusterVersions? understands = null, Heap? heap = null)
     {
         try
         {
             member = member with { Incarnation = drawId() };
-            return FillEmpty(files, pieces, member, options, drawId, understands ?? ClusterVersions.OfThisProgram, heap);
+            return FillEmpty(files, pieces, member, options, drawId, dateMs, understands ?? ClusterVersions.OfThisProgram, heap);
         }
         catch
         {
@@ -48,14 +61,17 @@ public static class BackupRestore
 
     private static (RestoredState State, ServerIdentity Identity) FillEmpty(
         IFileSystem files, IEnumerable<ReadOnlyMemory<byte>> pieces, Member member, WalOptions options, Func<ulong> drawId,
-        ClusterVersions understands, Heap? heap)
+        long dateMs, ClusterVersions understands, Heap? heap)
     {
         var identity = new ServerIdentity(new ClusterId(new UInt128(drawId(), drawId())), member.Server);
         using WriteAheadLog log = WriteAheadLog.Open(files, options, drawId, null, out _);
         using SnapshotStore snapshots = SnapshotStore.Open(files);
-        using var sink = new SnapshotSink(
-            files, options, drawId,
-            metadata => metadata with { Configurations = [FirstEntryOf(metadata, identity, member, understands)] });
+        var secret = new ClusterSecret(new UInt128(drawId(), drawId()));
+        using var sink = new SnapshotSink(files, options, drawId, metadata => metadata with
+        {
+            Last = metadata.Last with { Index = UnusedIndex(metadata.Last.Index, dateMs) },
+            Configurations = [FirstEntryOf(metadata, identity, secret, member, understands)],
+        });
         foreach (ReadOnlyMemory<byte> piece in pieces)
         {
             sink.Take(piece.Span);
@@ -65,15 +81,26 @@ public static class BackupRestore
         log.Append(new WalWrite(new HardState(state.Metadata.Last.Term, null), null, []));
         log.Sync();
         SnapshotInstallation.Run(sink, log, snapshots, BodyStore.Open(files, options));
+        (LogPosition last, LogTime time) = (state.Metadata.Last, state.Metadata.Time);
+        var skip = new LogEntry(last.Index.Next, last.Term, EntryKind.Command, time, BatchWriter.Alone(default(SkipIds)));
+        log.Append(new WalWrite(null, null, [skip]));
+        log.Sync();
         IdentityFile.Write(files, identity);
         return (state, identity);
     }
 
     /// <summary>
+    /// A log index that neither the old cluster nor an earlier restore has reached. The id of a message contains the index of its
+    /// entry, and consumers may remember ids to detect duplicates.
+    /// </summary>
+    private static LogIndex UnusedIndex(LogIndex last, long dateMs) =>
+        new(Math.Max(last.Value + uint.MaxValue, (ulong)Math.Clamp((dateMs - EpochMs) * EntriesPerMs, 0, MaxIndexOfDate)));
+
+    /// <summary>
     /// Creates the first entry of the new cluster. It has the settings and the version of the old cluster, and one member.
     /// </summary>
     private static LogEntry FirstEntryOf(
-        SnapshotMetadata metadata, ServerIdentity identity, Member member, ClusterVersions understands)
+        SnapshotMetadata metadata, ServerIdentity identity, ClusterSecret secret, Member member, ClusterVersions understands)
     {
         VersionCheck.Require(metadata.Configurations, understands, "the backup");
         LogEntry old = metadata.Configurations[0];
@@ -81,6 +108,6 @@ public static class BackupRestore
             ?? throw new FormatException("the snapshot contains no configuration of the cluster");
         var bootstrap = new BootstrapEntry(
             identity.Cluster, identity.Server, new Membership([member], version), BootstrapEntry.Decode(old.Payload).Settings);
-        return old with { Payload = bootstrap.Encode() };
+        return old with { Payload = (bootstrap with { Secret = secret }).Encode() };
     }
 }

@@ -22,3 +22,7 @@ public sealed record LeaderDiskStalled(long StalledMs) : ReplicaEvent;
 /// <summary>This leader transfers leadership, because its disk is full.</summary>
 /// <param name="Target">The node that should become the leader.</param>
 public sealed record LeaderFull(NodeId Target) : ReplicaEvent;
+
+/// <summary>The wall clocks of a majority have changed, and dates follow them now.</summary>
+/// <param name="ByMs">Negative if the clocks were set back.</param>
+public sealed record ClocksChanged(long ByMs) : ReplicaEvent;

@@ -255,8 +255,11 @@ internal sealed class Bootstrap
             options.FreshCluster,
             _context.Identity.Server,
             members,
-            BatchWriter.Alone(new ChangeLimits(LimitChanges.To(options.Limits))));
-        _context.Clock.BeginAt(_context.WallMs);
+            BatchWriter.Alone(new ChangeLimits(LimitChanges.To(options.Limits))))
+        {
+            Secret = options.FreshSecret,
+        };
+        _context.Clock.Set(_context.WallMs);
         if (_peers.Identities.Any(peer => peer.Cluster.IsSet))
         {
             _context.Ports.Report(new OtherDataDiscarded());

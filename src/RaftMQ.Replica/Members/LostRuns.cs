@@ -85,7 +85,7 @@ internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
     private void EndIf(RunInfo run, bool isLost)
     {
         bool isUnderWay = _proposed.Term == context.Core.CurrentTerm && _proposed.Index > context.Applied.Index;
-        if (isLost && !isUnderWay)
+        if (isLost && !isUnderWay && context.MayPropose)
         {
             ProposeResult result = context.Core.Propose(context.Clock.Now, BatchWriter.Alone(new EndRun(run.Id)));
             _proposed = result.Outcome == ProposeOutcome.Proposed ? result.Position : _proposed;

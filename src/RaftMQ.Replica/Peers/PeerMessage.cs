@@ -35,6 +35,9 @@ public sealed record BatchMessage(ServerId From, ServerId To, ReadOnlyMemory<byt
 /// <param name="WallMs">The wall clock of the sender, in Unix milliseconds.</param>
 public sealed record StatusReport(ServerId From, ServerId To, long WallMs) : PeerMessage(From, To)
 {
+    /// <summary>The log time of the sender; null if the sender has not learned it since its start.</summary>
+    public long? LogTimeMs { get; init; }
+
     /// <summary>
     /// From a leader: the outcome with which publishes are refused now. <see cref="RequestOutcome.Replied"/> if publishes are
     /// accepted.

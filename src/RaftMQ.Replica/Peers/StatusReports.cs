@@ -1,5 +1,4 @@
 using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Members;
 using RaftMQ.Replica.Requests;
@@ -8,7 +7,7 @@ namespace RaftMQ.Replica.Peers;
 
 /// <summary>
 /// Exchanges <see cref="StatusReport"/> messages between the leader and the followers. So every node knows whether the leader
-/// accepts publishes. The leader learns the clocks of the followers, and on which nodes clients wait for messages.
+/// accepts publishes. The reports also carry the clocks, and tell the leader where clients wait for messages.
 /// </summary>
 /// <param name="capacity">Whether publishes are refused.</param>
 /// <param name="memory">Gets the memory budgets of the others.</param>
@@ -19,7 +18,7 @@ namespace RaftMQ.Replica.Peers;
 /// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class StatusReports(
     ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, ClientRequests operations, IdleDetector idle,
-    CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers)
+    CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers, ClockSync clocks)
 {
     /// <summary>
     /// How long this node still reports that clients wait for messages, after the last wait has ended. Workers wait again and
@@ -27,15 +26,7 @@ internal sealed class StatusReports(
     /// </summary>
     private const int WaitPauseMs = 1_000;
 
-    /// <summary>The maximum age of a report whose wall clock reading is still used.</summary>
-    private const int FreshMs = 5_000;
-
-    /// <summary>
-    /// The maximum lag of log time behind the wall clock that is corrected gradually. With a larger lag, log time jumps forward.
-    /// </summary>
-    private const int JumpMs = 10_000;
-
-    private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _received = [];
+    private readonly Dictionary<NodeId, StatusReport> _received = [];
     private Status _sent;
     private long _nextMs;
 
@@ -47,7 +38,7 @@ internal sealed class StatusReports(
 
     private readonly record struct Status(
         ServerId? Leader, Term Term, (RequestOutcome Outcome, LimitReached Limit) Refusal, bool AwaitsMessages, bool IsIdle,
-        uint EndedNode);
+        uint EndedNode, bool IsClockSet);
 
     /// <summary>
     /// Sends the commit index at once to the nodes whose clients wait for messages. The other nodes learn the commit index from
@@ -63,7 +54,7 @@ internal sealed class StatusReports(
 
         foreach (PeerProgress peer in context.Core.Peers)
         {
-            if (_received.TryGetValue(peer.Server.Node, out (StatusReport Report, long) last) && last.Report.AwaitsMessages)
+            if (_received.TryGetValue(peer.Server.Node, out StatusReport? last) && last.AwaitsMessages)
             {
                 context.Core.AwaitCommit(peer.Server, context.Core.CommitIndex);
             }
@@ -77,26 +68,26 @@ internal sealed class StatusReports(
         var status = new Status(
             context.Core.Leader, context.Core.CurrentTerm, leads ? capacity.RefusalOfPublish(0) ?? default : default,
             !leads && context.NowMs - _awaitedMs < WaitPauseMs, idle.ReportsIdle,
-            leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0);
+            leads ? lostRuns.EndedNode : _suspect != 0 && peers.HasEnded(new NodeId(_suspect)) ? _suspect : 0,
+            context.Clock.IsSet);
         if (context.NowMs >= _nextMs || status != _sent || lostRuns.Contacts.HasUrgentConfirmation)
         {
             (_nextMs, _sent) = (context.NowMs + context.Options.ReportMilliseconds, status);
             Send(status);
-        }
-
-        if (context.LeadsWithFullState)
-        {
-            CorrectLogTime();
         }
     }
 
     public void OnReport(StatusReport report)
     {
         idle.OnReport(report);
+        clocks.OnReport(report);
         if (context.Core.Role == Role.Leader)
         {
-            _received[report.From.Node] = (report, context.NowMs);
+            _received[report.From.Node] = report;
             lostRuns.Contacts.OnReport(report);
+
+            // A node that has just started needs log time at once, because it may be the next leader.
+            _nextMs = report.LogTimeMs is null ? context.NowMs : _nextMs;
             memory.OnBudget(report.From, report.MemoryBudgetBytes);
         }
         else if (report.From == context.Core.Leader)
@@ -110,12 +101,14 @@ internal sealed class StatusReports(
     private void Send(in Status status)
     {
         ServerId self = context.Identity.Server;
+        long? logTimeMs = status.IsClockSet ? context.Clock.Now.Milliseconds : null;
         if (context.Core.Role == Role.Leader)
         {
             foreach (PeerProgress peer in context.Core.Peers)
             {
                 context.Ports.Send(new StatusReport(self, peer.Server, context.WallMs)
                 {
+                    LogTimeMs = logTimeMs,
                     MemoryBudgetBytes = context.Options.MemoryBudgetBytes,
                     Refusal = status.Refusal.Outcome,
                     Limit = status.Refusal.Limit,
@@ -129,6 +122,7 @@ internal sealed class StatusReports(
         {
             context.Ports.Send(new StatusReport(self, leader, context.WallMs)
             {
+                LogTimeMs = logTimeMs,
                 MemoryBudgetBytes = context.Options.MemoryBudgetBytes,
                 AwaitsMessages = status.AwaitsMessages,
                 IsIdle = status.IsIdle,
@@ -137,32 +131,4 @@ internal sealed class StatusReports(
             });
         }
     }
-
-    /// <summary>
-    /// Moves log time forward if it is far behind, for example after the cluster was off for a night. Log time jumps to the
-    /// latest time that the clocks of a majority have reached. So one wrong clock has no effect.
-    /// </summary>
-    private void CorrectLogTime()
-    {
-        ulong reached = Quorum.ReachedByMajority(context.Core.Membership!, ClockOf);
-        if ((long)reached > context.Clock.Now.Milliseconds + JumpMs)
-        {
-            context.Clock.Observe(new LogTime((long)reached));
-        }
-    }
-
-    /// <returns>0 if the clock is unknown, or shows a time that log entries cannot have.</returns>
-    private ulong ClockOf(ServerId server)
-    {
-        if (server == context.Identity.Server)
-        {
-            return LogTimeOf(context.WallMs);
-        }
-
-        bool isFresh = _received.TryGetValue(server.Node, out (StatusReport Report, long ReceivedMs) last)
-            && last.Report.From == server && context.NowMs - last.ReceivedMs < FreshMs;
-        return isFresh ? LogTimeOf(last.Report.WallMs + context.NowMs - last.ReceivedMs) : 0;
-    }
-
-    private static ulong LogTimeOf(long wallMs) => wallMs is >= 0 and <= Message.MaxTimeMs ? (ulong)wallMs : 0;
 }

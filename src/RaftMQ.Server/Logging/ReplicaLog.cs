@@ -22,6 +22,9 @@ internal static class ReplicaLog
             case LeadershipLost e:
                 ReplicaLogLines.LeadershipLost(logger, e.Term);
                 break;
+            case ClocksChanged e:
+                ReplicaLogLines.ClocksChanged(logger, e.ByMs / 1_000.0);
+                break;
             case LeaderStopping:
                 ReplicaLogLines.LeaderStopping(logger);
                 break;

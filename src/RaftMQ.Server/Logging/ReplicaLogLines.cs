@@ -23,6 +23,12 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
+        "the clocks of most nodes have changed by {Seconds:+0.0;-0.0} s; dates follow them, and delays, leases and times to live "
+        + "keep their length; if nobody has corrected the clocks, check their synchronisation")]
+    public static partial void ClocksChanged(ILogger logger, double seconds);
+
+    [LoggerMessage(
+        LogLevel.Warning,
         "transferring leadership: the disk of this node has written nothing for {StalledMs} ms, and the disks of other "
         + "nodes work; check the disk")]
     public static partial void LeaderDiskStalled(ILogger logger, long stalledMs);

@@ -41,7 +41,7 @@ public static class IdentityFile
     internal const string Name = "identity";
 
     private const string TemporaryName = "identity.tmp";
-    private const uint Version = 1;
+    private const uint Version = 2;
     private const int Size = 48;
     private const int JoinsOffset = 40;
     private const int CrcOffset = 44;
@@ -52,7 +52,7 @@ public static class IdentityFile
     /// Reads the identity. Returns null if the folder was never used: it has neither an identity file nor a log.
     /// </summary>
     /// <exception cref="StorageDamagedException">The file is damaged, or there is a log without an identity.</exception>
-    /// <exception cref="StorageRefusedException">The file has a newer format.</exception>
+    /// <exception cref="StorageRefusedException">The file has another format.</exception>
     public static ServerIdentity? Read(IFileSystem files)
     {
         IReadOnlyList<string> names = files.List();
@@ -95,7 +95,7 @@ public static class IdentityFile
         {
             throw new StorageRefusedException(
                 $"{files.Description}: the identity file has format {version}, and this program supports format {Version}: "
-                + "use the newer program");
+                + (version > Version ? "use the newer program" : "use the older build that wrote the folder, or an empty folder"));
         }
 
         var cluster = new ClusterId(BinaryPrimitives.ReadUInt128LittleEndian(bytes[12..]));

@@ -9,7 +9,7 @@ public static class BackupFile
     public const int HeadBytes = 12;
 
     /// <summary>The format that this program reads and writes.</summary>
-    public const uint Version = 1;
+    public const uint Version = 2;
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQBK"u8;
 

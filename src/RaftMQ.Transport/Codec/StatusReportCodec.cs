@@ -7,11 +7,12 @@ namespace RaftMQ.Transport.Codec;
 /// <summary>Encodes <see cref="StatusReport"/>.</summary>
 internal static class StatusReportCodec
 {
-    public const int Bytes = sizeof(ulong) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
+    public const int Bytes = (2 * sizeof(ulong)) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);
 
     public static void Write(ref WireWriter writer, StatusReport message)
     {
         writer.UInt64((ulong)message.WallMs);
+        writer.UInt64((ulong)(message.LogTimeMs ?? -1));
         writer.Byte((byte)message.Refusal);
         writer.Byte((byte)message.Limit.Limit);
         writer.UInt64((ulong)message.Limit.Value);
@@ -24,7 +25,7 @@ internal static class StatusReportCodec
 
     public static StatusReport Read(ref WireReader reader, ServerId from, ServerId to)
     {
-        long wallMs = (long)reader.UInt64();
+        (long wallMs, long logTimeMs) = ((long)reader.UInt64(), (long)reader.UInt64());
         var refusal = (RequestOutcome)reader.Byte();
         if (refusal is not (RequestOutcome.Replied or RequestOutcome.DiskFull))
         {
@@ -33,6 +34,7 @@ internal static class StatusReportCodec
 
         return new StatusReport(from, to, wallMs)
         {
+            LogTimeMs = logTimeMs < 0 ? null : logTimeMs,
             Refusal = refusal,
             Limit = new LimitReached((NodeLimit)reader.Byte(), (long)reader.UInt64()),
             MemoryBudgetBytes = long.CreateSaturating(reader.UInt64()),

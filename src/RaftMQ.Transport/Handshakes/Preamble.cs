@@ -8,7 +8,7 @@ namespace RaftMQ.Transport.Handshakes;
 /// </summary>
 internal static class Preamble
 {
-    public const ushort Version = 1;
+    public const ushort Version = 2;
     public const ushort Flags = 0;
     public const int Size = MagicBytes + sizeof(ushort) + sizeof(ushort);
 

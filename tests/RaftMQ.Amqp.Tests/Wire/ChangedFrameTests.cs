@@ -15,7 +15,7 @@ public sealed class ChangedFrameTests
     private const int PropertiesAt = 12;
 
     private static readonly Origin DeadLetter = Origin.Of(Utf8Text.Of("shop"), Utf8Text.Of("key"), hasMoreKeys: true, true)
-        .After(Utf8Text.Of("work"), DeathReason.Rejected, nowMs: 0, DeadLetterTarget.Queue("dead"));
+        .After(Utf8Text.Of("work"), DeathReason.Rejected, dateMs: 0, DeadLetterTarget.Queue("dead"));
 
     private readonly byte[] _valid = ValidFrames();
 

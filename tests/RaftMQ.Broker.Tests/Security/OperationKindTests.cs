@@ -53,10 +53,7 @@ public sealed class OperationKindTests
 
     private static bool NeedsAdministrator(IOperation operation)
     {
-        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty, new User("ann", UserRole.Operator, ""))
-        {
-            SettledQueues = _ => _queue,
-        };
+        var rights = new Rights("ann", UserRole.Operator, Accounts.Empty, new User("ann", UserRole.Operator, ""));
         return operation.MissingPermission(rights) == rights.MissingRole(UserRole.Admin);
     }
 

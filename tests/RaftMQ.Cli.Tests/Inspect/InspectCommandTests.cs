@@ -148,15 +148,17 @@ public sealed class InspectCommandTests : IDisposable
         error.ShouldContain("to check a backup, restore it");
     }
 
-    [Fact]
-    public async Task A_folder_of_a_newer_format_is_refused_with_code_3()
+    [Theory]
+    [InlineData(1, "use the newer program")]
+    [InlineData(-1, "use the older build that wrote the folder, or an empty folder")]
+    public async Task A_folder_of_another_format_is_refused_with_code_3(int newerBy, string advice)
     {
-        _folder.MakeNewer("identity");
+        _folder.ChangeFormat("identity", newerBy);
 
         (int code, string output, string error) = await NodeFolder.Inspect(_folder.Path);
 
         (code, output).ShouldBe((3, ""));
-        error.ShouldEndWith("the identity file has format 2, and this program supports format 1: use the newer program\n");
+        error.ShouldEndWith($"the identity file has format {2 + newerBy}, and this program supports format 2: {advice}\n");
     }
 
     [Fact]
@@ -222,7 +224,7 @@ public sealed class InspectCommandTests : IDisposable
     {
         _folder.Compact();
         _folder.WriteLongLog();
-        _folder.MakeNewer(NodeFolder.FormerSegment);
+        _folder.ChangeFormat(NodeFolder.FormerSegment, by: 1);
         foreach (string[] options in new string[][] { ["--json", "--entries"], ["--entries"], ["--json"] })
         {
             (int code, string output, string error) = await NodeFolder.Inspect([_folder.Path, .. options]);

@@ -140,13 +140,13 @@ internal sealed class NodeFolder : IDisposable
         log.Sync();
     }
 
-    /// <summary>Changes the format version of the identity or of a record file to a later one.</summary>
-    public void MakeNewer(string name)
+    /// <summary>Changes the format version of the identity or of a record file.</summary>
+    public void ChangeFormat(string name, int by)
     {
         string path = System.IO.Path.Combine(Path, name);
         int checkedBytes = name == "identity" ? 44 : 60;
         byte[] bytes = File.ReadAllBytes(path);
-        bytes[8] = 2;
+        bytes[8] += (byte)by;
         uint checksum = ~bytes[..checkedBytes].Aggregate(~0u, BitOperations.Crc32C);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(checkedBytes), checksum);
         File.WriteAllBytes(path, bytes);

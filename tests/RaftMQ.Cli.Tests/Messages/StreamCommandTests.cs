@@ -76,20 +76,21 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
     [Fact]
     public async Task Following_continues_at_the_same_offset_after_a_failure()
     {
-        using FakeApi api = new FakeApi().On(Read, """{"messages":[],"next":7}""").On(Read, """{"title":"No leader"}""", 503)
-            .On(Read, """{"messages":[{"body":"m7"}],"next":8}""");
+        using FakeApi api = new FakeApi().On(Read, """{"messages":[],"next":"7@3"}""").On(Read, """{"title":"No leader"}""", 503)
+            .On(Read, """{"messages":[{"offset":7,"body":"m7"}],"next":"8@3"}""");
 
         (await api.RunAsync("read", "log", "--from", "1h", "--follow", "--max", "1")).Output.ShouldBe("m7\n");
 
         api.Requests.Select(request => JsonElement.Parse(request[Read.Length..]))
-            .Select(body => $"{body.GetProperty("from")} {body.GetProperty("waitMs")}").ShouldBe(["1h 0", "7 5000", "7 5000"]);
+            .Select(body => $"{body.GetProperty("from")} {body.GetProperty("waitMs")}").ShouldBe(["1h 0", "7@3 5000", "7@3 5000"]);
     }
 
     [Fact]
     public async Task Without_follow_a_publisher_cannot_keep_the_command_running()
     {
         using FakeApi api = new FakeApi().On("GET /v1/queues/log", """{"nextOffset":1}""")
-            .On(Read, """{"messages":[{"body":"m0"}],"next":1}""").On(Read, """{"messages":[{"body":"m1"}],"next":2}""");
+            .On(Read, """{"messages":[{"body":"m0"}],"next":"1@3"}""")
+            .On(Read, """{"messages":[{"offset":1,"body":"m1"}],"next":"2@3"}""");
 
         (await api.RunAsync("read", "log", "--max", "2")).ShouldBe((0, "m0\n", ""));
     }

@@ -44,7 +44,7 @@ public sealed class ReleasedEntryTests
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 3_000) { MaxBytes = 4, RemoveAtDeadline = true },
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 0) { Consumer = 3, AutoAck = true, Session = 4, User = 5 },
         Accept,
-        Accept with { Outcome = SettleOutcome.Fail, DelayMs = 7_000 },
+        Accept with { Outcome = SettleOutcome.Fail, DelayMs = 7_000, IsOfReceive = true },
         new Subscribe(Jobs, Consumer: 2, Session: 3, Prefetch: 4) { Priority = -5, Exclusive = true, User = 6 },
         new Subscribe(Jobs, Consumer: 2, Session: 3, Prefetch: 4) { AutoAck = true },
         new Subscribe(Jobs, Consumer: 2, Session: 3, Prefetch: 4) { Mode = PrefetchMode.Metered },
@@ -53,8 +53,8 @@ public sealed class ReleasedEntryTests
         new EndSession(Session: 2, Lost: true),
         new OpenRun(Node: 2, Former: 3, Nonce: 4) { LostAfterMs = 10_000 },
         new EndRun(Run: 2),
-        default(AdvanceTime),
-        Declare with { Declaration = QueueDeclaration.Of(Changes), Owner = 2, MustBeNew = true },
+        new AdvanceTime { ServingSinceMs = 2, Step = new ClockStep(FromMs: 3, OffsetMs: -4) },
+        Declare with { Declaration = QueueDeclaration.Of(Changes), Owner = 2, OwningUser = 3, MustBeNew = true },
         Declare with { Declaration = QueueDeclaration.Of(QueueType.Quorum, Arguments, durable: true, autoDelete: false) },
         Declare with { Declaration = QueueDeclaration.Of(QueueType.Classic, default, durable: false, autoDelete: true) },
         Declare with { MustExist = true },
@@ -95,6 +95,7 @@ public sealed class ReleasedEntryTests
         new StoreOffset(Jobs, Reader: Name, Offset: null),
         new ChangeMessage(Jobs, new MessageHandle(QueueId: 3, Position: 4), MessageAction.Move, Target),
         new PauseQueue(Jobs, IsPaused: true),
+        default(SkipIds),
     ];
 
     /// <summary>Enumerations whose numbers are stored, or sent to other nodes.</summary>

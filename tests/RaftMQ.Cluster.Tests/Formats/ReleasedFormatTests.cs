@@ -14,6 +14,7 @@ public sealed class ReleasedFormatTests : IDisposable
 {
     private readonly ServeCluster _cluster = new(1, timeouts: new { leaderWaitMs = 10_000, requestMs = 15_000 });
     private string _host = "";
+    private bool _isRestored;
 
     public static TheoryData<string> Versions => [.. Releases.With("folder.zip")];
 
@@ -60,6 +61,7 @@ public sealed class ReleasedFormatTests : IDisposable
             ["restore", Releases.PathOf(version, file), "--data", _cluster.DataOf(1), .. _cluster.AddressesOf(1), .. options]);
 
         (await restore.ExitAsync()).ShouldBe(0, restore.Output);
+        _isRestored = true;
         await RequireContentsAsync(version);
     }
 
@@ -135,14 +137,20 @@ public sealed class ReleasedFormatTests : IDisposable
     {
         Values(await PeekAsync("groups", "held"), "body").ShouldBe("a1");
         (await ReceiveAsync("groups")).ShouldBe("b1");
-        await PostAsync("queues/groups/settle", new { outcome = "accept", receipts = new[] { receipt } });
-        (await ReceiveAsync("groups")).ShouldBe("a2");
+        using JsonContent accept = JsonContent.Create(new { outcome = "accept", receipts = new[] { receipt } });
+        NodeResponse settled = await _cluster[1].SendAsync(HttpMethod.Post, $"/v1/queues/groups/settle?vhost={_host}", accept, null);
+        ((int)settled.Status, await ReceiveAsync("groups")).ShouldBe(_isRestored ? (409, "") : (200, "a2"));
     }
 
     private async Task RequireStreamAsync()
     {
         Values((await PostAsync("queues/audit/read", new { }))["messages"], "offset body").ShouldBe("1 s1, 2 s2, 3 s3");
         Values((await PostAsync("queues/audit/read", new { reader = "reader" }))["messages"], "body").ShouldBe("s2, s3");
+
+        // A reader of the old cluster may have read up to offset 9. Then it gets what the restored cluster stores next.
+        await PostAsync("queues/audit/messages", new { body = "s4" });
+        Values((await PostAsync("queues/audit/read", new { from = _isRestored ? 10 : 4 }))["messages"], "body").ShouldBe("s4");
+        Values(await GetAsync("queues/audit/offsets/reader"), "lag").ShouldBe("3");
     }
 
     private async Task RequireRoutesAsync()

@@ -9,14 +9,15 @@ public sealed class StreamEndpointsTests
     private const string Events = "/v1/queues/events";
 
     [Theory]
-    [InlineData("{}", "2:m2 3:m3 4:m4 next 5 skipped 0")]
-    [InlineData("""{"from":1,"maxMessages":2}""", "2:m2 3:m3 next 4 skipped 1")]
-    [InlineData("""{"from":"last"}""", "4:m4 next 5 skipped 0")]
-    [InlineData("""{"from":"next"}""", " next 5 skipped 0")]
-    [InlineData("""{"from":"1h"}""", "2:m2 3:m3 4:m4 next 5 skipped 0")]
-    [InlineData("""{"fromMs":9007199254740992}""", " next 5 skipped 0")]
-    [InlineData("""{"reader":"audit","from":"last"}""", "3:m3 4:m4 next 5 skipped 0")]
-    [InlineData("""{"reader":"new","from":"last"}""", "4:m4 next 5 skipped 0")]
+    [InlineData("{}", "2:m2 3:m3 4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"from":1,"maxMessages":2}""", "2:m2 3:m3 next 4@1 skipped 1")]
+    [InlineData("""{"from":"4@1"}""", "4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"from":"last"}""", "4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"from":"next"}""", " next 5@1 skipped 0")]
+    [InlineData("""{"from":"1h"}""", "2:m2 3:m3 4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"fromMs":9007199254740992}""", " next 5@1 skipped 0")]
+    [InlineData("""{"reader":"audit","from":"last"}""", "3:m3 4:m4 next 5@1 skipped 0")]
+    [InlineData("""{"reader":"new","from":"last"}""", "4:m4 next 5@1 skipped 0")]
     public async Task A_read_begins_where_the_client_asks_and_needs_no_log_entry(string request, string expected)
     {
         await using Service service = await StartAsync();
@@ -29,6 +30,19 @@ public sealed class StreamEndpointsTests
         $"{string.Join(' ', messages)} next {read.Json.GetProperty("next")} skipped {read.Json.GetProperty("skipped")}"
             .ShouldBe(expected);
         service.Node.State.ShouldBe(before);
+    }
+
+    [Fact]
+    public async Task A_position_in_a_deleted_stream_is_refused_by_the_next_stream_of_its_name()
+    {
+        await using Service service = await StartAsync();
+        string next = (await service.Post(Events + "/read", """{"maxMessages":1}""")).Json.GetProperty("next").GetRawText();
+        await service.Delete(Events);
+        await service.Put(Events, """{"stream":true}""");
+        await service.Post(Events + "/messages", """{"messages":[{"body":"a"},{"body":"b"},{"body":"c"},{"body":"d"}]}""");
+
+        (await service.Post(Events + "/read", $$"""{"from":{{next}}}""")).ShouldBeProblem(Reason.StreamReplaced, "first");
+        (await service.Put(Events + "/offsets/a", $$"""{"offset":{{next}}}""")).ShouldBeProblem(Reason.StreamReplaced, "first");
     }
 
     [Fact]
@@ -56,6 +70,8 @@ public sealed class StreamEndpointsTests
     [InlineData("POST queues/events/read", """{"from":1,"fromMs":1}""", 400, "both")]
     [InlineData("POST queues/events/read", """{"reader":""}""", 400, "1 to 255")]
     [InlineData("PUT queues/events/offsets/audit", """{"offset":6}""", 400, "0 to 5")]
+    [InlineData("PUT queues/events/offsets/audit", """{"offset":"1@"}""", 400, "of the last read")]
+    [InlineData("PUT queues/events/offsets/audit", """{"offset":-1}""", 400, "of the last read")]
     [InlineData("POST queues/events/receive", null, 409, "/read")]
     [InlineData("POST queues/events/redrive", null, 409, "/read")]
     [InlineData("PATCH queues/events", """{"stream":false}""", 400, "fixed")]

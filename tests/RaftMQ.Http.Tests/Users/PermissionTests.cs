@@ -1,6 +1,10 @@
 using System.Buffers.Text;
 using System.Text.Json;
 using RaftMQ.Contracts;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Users;
@@ -49,34 +53,56 @@ public sealed class PermissionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_forged_receipt_does_not_settle_a_message_of_another_queue()
+    public async Task A_receipt_with_any_changed_byte_settles_nothing()
     {
-        byte[] foreign = await ReceiveAsync("secret");
-        byte[] forged = await ReceiveAsync("shop.orders");
-        string own = Base64Url.EncodeToString(forged);
-        foreign.AsSpan(0, 16).CopyTo(forged);
-        string[] receipts = [Base64Url.EncodeToString(forged)];
+        await ReceiveAsync("secret");
+        await ReceiveAsync("shop.orders");
+        byte[] own = await ReceiveAsync("shop.orders");
+        (ulong, ulong) before = _node.Http.Node.State;
 
-        Reply alone = await Shop.Post(
-            "/v1/queues/shop.orders/settle", JsonSerializer.Serialize(new { outcome = "accept", receipts }));
-        Reply together = await Shop.Post(
-            "/v1/transactions",
-            JsonSerializer.Serialize(new { settle = new[] { new { queue = "shop.orders", outcome = "accept", receipts } } }));
+        for (int place = 0; place < own.Length; place++)
+        {
+            byte[] forged = [.. own];
+            forged[place]--;
 
-        alone.ShouldBeProblem(Reason.NotPermitted, "read permission");
-        together.ShouldBeProblem(Reason.NotPermitted, "read permission");
-        (await Shop.Post("/v1/queues/shop.orders/settle", $$"""{"outcome": "accept", "receipts": ["{{own}}"]}"""))
-            .Status.ShouldBe(200);
+            // The first four bytes name the cluster.
+            (await AcceptAsync("shop.orders", forged)).ShouldAllBe(reason => reason == (place < 4 ? "stale-receipt" : "bad-receipt"));
+        }
+
+        _node.Http.Node.State.ShouldBe(before);
+        (await AcceptAsync("shop.orders", own)).ShouldBe([null, null]);
     }
 
     [Fact]
-    public async Task A_receipt_of_a_future_queue_is_refused()
+    public async Task A_receipt_is_useless_without_the_read_permission_or_the_secret_of_the_cluster()
     {
-        byte[] forged = await ReceiveAsync("shop.orders");
-        forged[0] = 3;
-        string body = $$"""{"outcome": "accept", "receipts": ["{{Base64Url.EncodeToString(forged)}}"]}""";
+        (byte[] foreign, byte[] own) = (await ReceiveAsync("secret"), await ReceiveAsync("shop.orders"));
 
-        (await Shop.Post("/v1/queues/shop.orders/settle", body)).ShouldBeProblem(Reason.BadReceipt, "never existed");
+        (await AcceptAsync("secret", foreign)).ShouldBe(["not-permitted", "not-permitted"]);
+        _node.Http.Node.Status = _node.Http.Node.Status with { Secret = new(43) };
+        (await AcceptAsync("shop.orders", own)).ShouldBe(["bad-receipt", "bad-receipt"]);
+    }
+
+    [Theory]
+    [InlineData("shop", "", 200)]
+    [InlineData("admin", "", 200)]
+    [InlineData("other", "", 403)]
+    [InlineData("other", "?search=r", 403)]
+    [InlineData("other", "?search=nothing", 403)]
+    [InlineData("other", "/3.0.1", 403)]
+    public async Task Only_its_user_and_administrators_see_the_messages_of_an_exclusive_queue(string user, string query, int status)
+    {
+        await _node.AddUserAsync("other", "operator");
+        await _node.PermitAsync("other", ".*", ".*", ".*");
+        var declare = new DeclareQueue(QueueName.Of("shop.replies"), QueueSettings.Default, Owner: 1);
+        await _node.Http.Node.SubmitAsync(
+            QueueRequest.Of(declare with { OwningUser = User.TagOf("shop") }), TestContext.Current.CancellationToken);
+        await Admin.Post("/v1/queues/shop.replies/messages", """{"body": "the reply"}""");
+
+        Reply peeked = await _node.As(user).Get("/v1/queues/shop.replies/messages" + query);
+
+        (peeked.Status, peeked.Body.Contains("the reply", StringComparison.Ordinal)).ShouldBe((status, status == 200));
+        (await _node.As(user).Get("/v1/queues")).Body.ShouldContain("shop.replies");
     }
 
     [Theory]
@@ -188,6 +214,15 @@ public sealed class PermissionTests : IAsyncLifetime
         (await _node.As("monitor").Get("/v1/node")).Status.ShouldBe(200);
         (await _node.As("monitor", "wrong").Get("/v1/node")).Status.ShouldBe(401);
         (await _node.As("monitor").Get("/v1/queues")).Reason.ShouldBe("no-leader");
+    }
+
+    /// <summary>Accepts a message in a transaction, and then alone. Returns the two error codes.</summary>
+    private async Task<string?[]> AcceptAsync(string queue, byte[] receipt)
+    {
+        string fields = $"\"outcome\": \"accept\", \"receipts\": [\"{Base64Url.EncodeToString(receipt)}\"]";
+        Reply together = await Shop.Post("/v1/transactions", $$"""{"settle": [{"queue": "{{queue}}", {{fields}}}]}""");
+        Reply alone = await Shop.Post($"/v1/queues/{queue}/settle", $"{{{fields}}}");
+        return [together.Status == 200 ? null : together.Reason, alone.Status == 200 ? null : alone.Reason];
     }
 
     private async Task<byte[]> ReceiveAsync(string queue)

@@ -267,5 +267,7 @@ internal sealed class Comparison
             OperatorPolicy = Model.Policies.Of(queue, isOperator: true)?.Name,
             Policy = Model.Policies.Of(queue)?.Name,
             Subscribed = queue.Consumers.Count(consumer => consumer.IsActive),
+            Offsets = queue.Settings.IsStream
+                ? ((long)queue.NextSequence - 1 - queue.Messages.Count, (long)queue.NextSequence - 1) : null,
         };
 }

@@ -66,7 +66,7 @@ internal sealed class RandomHistory
         }
         else if (isTimeDue && _random.OneIn(2))
         {
-            _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), WaitMs()));
+            _planned.Enqueue(HistoryStep.Alone(NextAdvance(), WaitMs()));
         }
         else if (_random.Pick(_model.Runs) is var run && _random.OneIn(run.HasEnded ? 3 : 50))
         {
@@ -75,7 +75,7 @@ internal sealed class RandomHistory
         }
         else if (_random.OneIn(20))
         {
-            _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), WaitMs()));
+            _planned.Enqueue(HistoryStep.Alone(NextAdvance(), WaitMs()));
         }
         else
         {
@@ -126,6 +126,13 @@ internal sealed class RandomHistory
                 break;
         }
     }
+
+    /// <summary>Some entries come from a new leader, and some follow a change of the wall clocks.</summary>
+    private AdvanceTime NextAdvance() => new()
+    {
+        ServingSinceMs = _seed % 3 == 0 ? _model.NowMs : 0,
+        Step = _seed % 5 == 0 ? new ClockStep(_model.NowMs, 1_000 * (_model.NowMs % 7)) : null,
+    };
 
     private long WaitMs() => _random.Next(40) switch
     {

@@ -40,7 +40,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         }
 
         IOperation operation = NextOperation();
-        bool hasKey = OperationTraits.Of(operation.Kind).MayHaveKey && (operation is DeleteVirtualHost || random.OneIn(5));
+        bool isRare = operation is DeleteVirtualHost or PauseQueue;
+        bool hasKey = OperationTraits.Of(operation.Kind).MayHaveKey && (isRare || random.OneIn(5));
         uint? epoch = operation is Publish && !hasKey && random.OneIn(10) ? (uint)random.Next(3) : null;
         byte[] request = Request.Encode(operation, hasKey ? Encoding.UTF8.GetBytes($"k{random.Next(5)}") : default, epoch);
         _withKeys.AddRange(hasKey ? [request] : []);
@@ -234,7 +235,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             SettleOutcome.Release or SettleOutcome.Fail when random.OneIn(2) => random.Next(20),
             _ => null,
         };
-        return new Settle(random.OneIn(50) ? 99 : queue, outcome, ReceiptList.Of([receipt, .. others])) { DelayMs = delay };
+        return new Settle(random.OneIn(50) ? 99 : queue, outcome, ReceiptList.Of([receipt, .. others]))
+        {
+            DelayMs = delay,
+            IsOfReceive = receipt.Position % 7 == 0,
+        };
     }
 
     private Transaction NextTransaction() => new(

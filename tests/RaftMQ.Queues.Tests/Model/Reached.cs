@@ -19,9 +19,12 @@ internal sealed class Reached
 
     public ConcurrentDictionary<string, int> Counts { get; } = new();
 
-    /// <summary>The model has no users. <see cref="AccountChangesTests"/> tests them.</summary>
-    private static OperationKind[] OperationsOnUsers =>
+    /// <summary>
+    /// The model has no users and no restores. See <see cref="AccountChangesTests"/> and <see cref="StreamViewTests"/>.
+    /// </summary>
+    private static OperationKind[] NotInModel =>
     [
+        OperationKind.SkipIds,
         OperationKind.SetUser, OperationKind.DeleteUser, OperationKind.SetPermission, OperationKind.DeletePermission,
         OperationKind.SetTopicPermission, OperationKind.DeleteTopicPermission, OperationKind.AddToken, OperationKind.DeleteToken,
     ];
@@ -35,7 +38,7 @@ internal sealed class Reached
     public static IReadOnlyList<string> Required { get; } =
     [
         .. Enum.GetValues<Refusal>().Except(TestedAlone).Except(RefusalsOfUsers).Select(refusal => $"{refusal}"),
-        .. Enum.GetValues<OperationKind>().Except(OperationsOnUsers).Select(kind => $"{kind} done"),
+        .. Enum.GetValues<OperationKind>().Except(NotInModel).Select(kind => $"{kind} done"),
         .. Enum.GetValues<OperationKind>().Where(kind => OperationTraits.Of(kind).MayHaveKey)
             .Select(kind => $"{kind} duplicate"),
         .. Enum.GetValues<SettleOutcome>()

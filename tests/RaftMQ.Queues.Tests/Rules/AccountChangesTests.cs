@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Users;
@@ -87,13 +88,20 @@ public sealed class AccountChangesTests
     }
 
     [Fact]
-    public void A_new_token_removes_the_expired_ones()
+    public void Expired_tokens_are_removed_only_when_their_space_is_needed()
     {
+        _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxWorkPerEntry, 10_000_000)));
         _engine.Wait(1_001);
+        Token[] tokens = [.. Enumerable.Range(0, 9_999).Select(i => new Token($"{i}", "ada", "", _engine.Now + 1, ""))];
+        foreach (Token[] batch in tokens[..^1].Chunk(100))
+        {
+            _engine.DoTogether([.. batch.Select(token => Request.Encode(new AddToken(token)))]);
+        }
 
-        _engine.Do(new AddToken(new Token("new", "ada", "hash", _engine.Now + 1, "")));
+        Accounts.FindToken("of bob").ShouldNotBeNull();
+        _engine.Do(new AddToken(tokens[^1])).Refusal.ShouldBe(Refusal.None);
 
-        Accounts.Tokens.Select(token => token.Id).ShouldBe(["new"]);
+        (Accounts.FindToken("of bob"), Accounts.Tokens.Count()).ShouldBe((null, tokens.Length));
     }
 
     [Fact]

@@ -27,6 +27,20 @@ public sealed class SettlingTests
     }
 
     [Fact]
+    public void A_receipt_of_a_receive_never_settles_what_a_consumer_holds()
+    {
+        uint queue = _engine.Declare("a");
+        _engine.Publish("a", "1");
+        _engine.Subscribe("a", consumer: 1, prefetch: 1);
+        var accept = new Settle(queue, SettleOutcome.Accept, ReceiptList.Of(TestEngine.ReceiptOf(_engine.Results.Deliveries[0])));
+
+        _engine.Do(new Transaction([accept with { IsOfReceive = true }], [])).Refusal.ShouldBe(Refusal.StaleReceipt);
+        _engine.Do(accept with { IsOfReceive = true });
+
+        _engine.Results.Settled.ShouldBe([SettleResult.Stale]);
+    }
+
+    [Fact]
     public void A_lease_ends_and_the_late_holder_still_accepts_while_nobody_else_has_had_the_message()
     {
         _engine.Declare("a");

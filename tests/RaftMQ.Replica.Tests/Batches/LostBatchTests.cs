@@ -64,6 +64,9 @@ public sealed class LostBatchTests
     public void Requests_under_way_go_to_the_next_leader_as_soon_as_there_is_one(bool isKilled)
     {
         TestCluster cluster = WithQueue(seed: 24);
+
+        // The followers learn log time with the second status report.
+        cluster.Pass(2);
         TestNode former = cluster.Leader!;
         TestNode[] others = [.. cluster.Nodes.Where(node => node != former)];
         cluster.Isolate(former.Id);

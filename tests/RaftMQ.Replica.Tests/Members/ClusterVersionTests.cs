@@ -290,13 +290,13 @@ public sealed class ClusterVersionTests
         var files = new SimulatedDisk(1);
         Should
             .Throw<StorageRefusedException>(() =>
-                BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Older))
+                BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, dateMs: 0, Older))
             .Message.ShouldBe(
                 "the backup: the cluster is at version 2, and this program understands version 1: "
                 + "run a newer raftmq on this node");
         files.List().ShouldBeEmpty();
 
-        RestoredState state = BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, Newer).State;
+        RestoredState state = BackupRestore.Fill(files, pieces, member, TestNode.WalOptions, () => ++id, dateMs: 0, Newer).State;
         BootstrapEntry.Decode(state.Metadata.Configurations.ShouldHaveSingleItem().Payload).Members.Version.ShouldBe(2);
     }
 
@@ -321,7 +321,7 @@ public sealed class ClusterVersionTests
 
         pieces.Length.ShouldBe(1);
         BackupRestore
-            .Fill(new SimulatedDisk(1), pieces, TestCluster.MemberOf(7), TestNode.WalOptions, () => ++id)
+            .Fill(new SimulatedDisk(1), pieces, TestCluster.MemberOf(7), TestNode.WalOptions, () => ++id, dateMs: 0)
             .State.Machine.MessageCount.ShouldBe(500);
     }
 

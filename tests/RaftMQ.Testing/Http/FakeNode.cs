@@ -74,6 +74,7 @@ internal sealed class FakeNode : IQueueService
         Term = new Term(3),
         Leader = new NodeId(1),
         CaughtUpAtMs = 0,
+        Secret = new ClusterSecret(42),
         Identity = new ServerIdentity(new ClusterId(UInt128.One), new ServerId(new NodeId(1), 0xabc)),
         Membership = new Membership(
         [

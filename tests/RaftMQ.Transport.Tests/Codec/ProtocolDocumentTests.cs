@@ -86,6 +86,7 @@ public sealed partial class ProtocolDocumentTests
     {
         var report = new StatusReport(One, Two, WallMs: 1_000)
         {
+            LogTimeMs = 900,
             Refusal = RequestOutcome.DiskFull,
             Limit = new LimitReached(NodeLimit.DiskBudget, 4_096),
             MemoryBudgetBytes = 48 * 1024 * 1024,

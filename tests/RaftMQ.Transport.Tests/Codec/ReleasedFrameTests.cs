@@ -76,9 +76,9 @@ public sealed class ReleasedFrameTests
             Two, One, Now, Last, 500, IsInstalled: false, 5, AcceptsPublishes: true, 6, IsBusy: true, KeptUpTo: Known)),
         ["bootstrap"] = new BootstrapMessage(One, Two, new LogEntry(
             new LogIndex(1), new Term(1), EntryKind.Bootstrap, new LogTime(1_000),
-            new BootstrapEntry(Cluster, One, new Membership([Voter]), Data).Encode())),
+            new BootstrapEntry(Cluster, One, new Membership([Voter]), Data) { Secret = new(5) }.Encode())),
         ["batch"] = new BatchMessage(Two, One, Data),
-        ["status-idle"] = new StatusReport(One, Two, WallMs: 1_000) { IsIdle = true, Stamp = 77, EndedNode = 3 },
+        ["status-idle"] = new StatusReport(One, Two, WallMs: 1_000) { LogTimeMs = 900, IsIdle = true, Stamp = 77, EndedNode = 3 },
         ["status-full"] = new StatusReport(Two, One, WallMs: 1_000)
         {
             Refusal = RequestOutcome.DiskFull,

@@ -159,13 +159,13 @@ public sealed class HandshakeTests
         await using TestNode node = TestNode.Start(new ServerIdentity(Ours, TestNode.Id(1)), ports);
         using RawPeer peer = await RawPeer.ConnectAsync(ports[1]);
         byte[] hello = Frames.Hello(new ServerIdentity(Ours, TestNode.Id(2)), node.Server);
-        hello[PeerNetwork.Magic.Length] = 2;
+        hello[PeerNetwork.Magic.Length] = 1;
 
         await peer.SendAsync(hello);
 
         (await peer.ReadResponseAsync()).Reason.ShouldBe(RefusalReason.Version);
         (await peer.IsClosedAsync()).ShouldBeTrue();
-        await node.Log.UntilLine(peer.Local.ToString()!, "version 2");
+        await node.Log.UntilLine(peer.Local.ToString()!, "version 1");
         node.Events.Of<RecordedEvents.Reported>().ShouldBeEmpty();
     }
 

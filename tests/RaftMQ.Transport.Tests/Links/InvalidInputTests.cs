@@ -204,7 +204,7 @@ public sealed class InvalidInputTests
 
     private static byte[] OfType(FrameType type)
     {
-        byte[] frame = Frames.Of(Two.Cluster, new StatusReport(Two.Server, One.Server, 1));
+        byte[] frame = Frames.Of(Two.Cluster, new BatchMessage(Two.Server, One.Server, new byte[4]));
         new FrameHeader(frame.Length - FrameHeader.Size, type, Two.Cluster).Write(frame);
         FrameHeader.Seal(frame);
         return frame;

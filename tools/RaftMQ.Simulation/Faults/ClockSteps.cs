@@ -3,11 +3,14 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Faults;
 
-/// <summary>The wall clock of one node jumps by up to an hour, forward or back. Or all clocks jump forward by a minute.</summary>
+/// <summary>
+/// The wall clock of one node jumps by up to an hour, forward or back. Or all clocks jump, and most of these jumps are corrected
+/// a few seconds later.
+/// </summary>
 internal static class ClockSteps
 {
-    private const long MinuteMs = 60_000;
     private const long HourMs = 3_600_000;
+    private const long LongestErrorUs = 5_000_000;
 
     public static void Plan(SimulatedCluster cluster, Plan plan, long events)
     {
@@ -31,16 +34,22 @@ internal static class ClockSteps
 
         for (long left = random.Between(0, 2); left > 0; left--)
         {
-            cluster.Faults.When(random.Between(0, events), () => MoveAll(cluster));
+            (long step, long errorUs, bool isCorrected) =
+                (random.Between(-HourMs, HourMs), random.Between(0, LongestErrorUs), random.Percent(70));
+            cluster.Faults.When(random.Between(0, events), () =>
+            {
+                MoveAll(cluster, step);
+                cluster.Faults.At(cluster.Now + errorUs, () => MoveAll(cluster, isCorrected ? -step : 0));
+            });
         }
     }
 
-    public static void MoveAll(SimulatedCluster cluster)
+    private static void MoveAll(SimulatedCluster cluster, long stepMs)
     {
-        cluster.Faults.Record("all wall clocks jump", MinuteMs);
+        cluster.Faults.Record("all wall clocks jump", stepMs);
         foreach (SimulatedNode node in cluster.Nodes)
         {
-            node.Clock.WallOffsetMs += MinuteMs;
+            node.Clock.WallOffsetMs += stepMs;
         }
     }
 }

@@ -32,7 +32,7 @@ internal static class ConsumerFaults
                 Repeat(cluster, cutFrom, queues => TryCutOffConsumer(cluster, queues));
             }
 
-            if (plan.IsOn(FaultKind.WallClock))
+            if (plan.IsOn(FaultKind.PowerLoss) && plan.IsOn(FaultKind.WallClock))
             {
                 Repeat(cluster, jumpFrom, queues => TryEndIsolation(cluster, queues));
             }
@@ -82,13 +82,13 @@ internal static class ConsumerFaults
         return false;
     }
 
-    /// <summary>Makes all clocks jump while a message is isolated, that is, may be delivered only to an idle consumer.</summary>
+    /// <summary>Begins an outage while a message is isolated, that is, may be delivered only to an idle consumer.</summary>
     private static bool TryEndIsolation(SimulatedCluster cluster, QueueEngine queues)
     {
         bool waits = queues.State.Queues.InOrder.Any(queue => queue is { Messages.Isolated: > 0, Consumers.Subscribed: > 0 });
         if (waits)
         {
-            ClockSteps.MoveAll(cluster);
+            Outages.Begin(cluster);
         }
 
         return waits;

@@ -22,7 +22,7 @@ internal static class Outages
         }
     }
 
-    private static void Begin(SimulatedCluster cluster)
+    public static void Begin(SimulatedCluster cluster)
     {
         cluster.Faults.Record("power fails everywhere for a long time", LengthMs);
         foreach (SimulatedNode node in cluster.Nodes)

@@ -77,6 +77,7 @@ internal sealed class RandomSettings
         Replica = Replica with
         {
             ShrinkAfterMilliseconds = _random.Fork(42).OneOf<int>([10_000, 10_000, 50, 500]),
+            ClockStepMilliseconds = _random.Fork(44).OneOf<int>([200, 2_000]),
             LingerMilliseconds = _random.Fork(43).OneOf<int>([20, 0, 100]),
         };
         AutomaticRepair = _random.Fork(2).Percent(80);

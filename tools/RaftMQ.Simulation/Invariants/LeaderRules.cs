@@ -1,5 +1,7 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Replica;
 using RaftMQ.Simulation.Cluster;
 using RaftMQ.Simulation.Runs;
@@ -9,22 +11,24 @@ namespace RaftMQ.Simulation.Invariants;
 
 /// <summary>
 /// Checks leaders. A term has one leader (I1), which has everything that was committed (I5). A leader without responses from a
-/// majority steps down (I19, thesis §6.2). A leader's log times follow its clock, because request keys expire by log time (I18).
+/// majority steps down (I19, thesis §6.2). A leader's log times follow its monotonic clock, and only an outage makes
+/// them jump (I18, docs/decisions/0057).
 /// </summary>
 internal sealed class LeaderRules(SimulatedCluster cluster, Observations observations)
 {
-    /// <summary>
-    /// The maximum speed of log time, in milliseconds per second: twice the speed of a clock that is 20 % too fast.
-    /// </summary>
-    private const int FastestPacePerThousand = 2_400;
+    /// <summary>The maximum speed of log time, in milliseconds per second: a monotonic clock that is 20 % too fast.</summary>
+    private const int FastestPacePerThousand = 1_200;
 
     /// <summary>
-    /// The tolerance for the first log time: the largest jump of a wall clock, plus the length of one or two process pauses.
+    /// The tolerance for the first log time: the jumps that a wall clock can make between two readings.
     /// </summary>
-    private const long LargestStepMs = 4_000_000;
+    private const long LargestStepMs = 8_000_000;
 
     /// <summary>The maximum age of a wall-clock reading that a leader may use for a jump of log time.</summary>
     private const int OldestReportMs = 10_000;
+
+    /// <summary>A timestamp is as old as the last reading of the clock, and an idle node reads its clock rarely.</summary>
+    private const int ReadingErrorMs = 250;
 
     /// <summary>When a leader last appended a command, in simulated microseconds.</summary>
     private long _lastCommandAt;
@@ -52,12 +56,12 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
     public void OnClock(SimulatedNode node, ClockInput now)
     {
         ObservedServer observed = observations.StateOf(node);
-        (observed.TickBeforeMs, observed.TickMs) = (observed.TickMs, now.MonotonicMs);
+        observed.TickMs = now.MonotonicMs;
         observed.LatestWallMs = Math.Max(observed.LatestWallMs, now.WallMs);
         if (now is TickInput)
         {
             observed.Ticks++;
-            observed.Leader?.Tick(observed.Ticks, now.MonotonicMs, node.Replica!.Core.CommitIndex);
+            observed.Leader?.Tick(node.Replica!.Core.CommitIndex);
         }
     }
 
@@ -119,36 +123,40 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
 
         cluster.Findings.Checks++;
         observed.Lead(entry.Term);
+        (long timeMs, bool isFirst) = (entry.Time.Milliseconds, !observed.Leader!.HasStamped);
+        if (!observed.Leader.IsInTime(timeMs, observed.TickMs))
+        {
+            cluster.Findings.Report(
+                "I18", $"log time does not follow the monotonic clock of {observed.Server}: {entry.Position} has {entry.Time}");
+        }
+
+        if (Batch.TryRead(entry.Payload, out Batch batch) && batch.Run == 0
+            && batch.WithUsers().First().Request.ReadOperation() is AdvanceTime advance
+            && timeMs - advance.ServingSinceMs > observed.TickMs - observed.Leader.BeganMs)
+        {
+            cluster.Findings.Report("I18", $"{entry.Position} counts time without a leader towards the expiry of unused queues");
+        }
+
         long advanceMs = (cluster.Now - _lastCommandAt) * FastestPacePerThousand / 1_000_000;
         _lastCommandAt = cluster.Now;
-        long latest = start.StampMs + ((cluster.Now - start.At) * FastestPacePerThousand / 1_000_000)
-            + cluster.Plan.Replica.Raft.TickMilliseconds;
-        bool follows = observed.Leader!.IsInTime(entry.Time.Milliseconds, observed.TickBeforeMs, observed.TickMs)
-            && entry.Time.Milliseconds <= latest;
-        if (follows)
+        if (timeMs <= start.StampMs + ((cluster.Now - start.At) * FastestPacePerThousand / 1_000_000) + ReadingErrorMs)
         {
             return;
         }
 
-        // Log time does not match the leader's clock, so log time must have jumped. Check that the wall clocks of a majority have
-        // reached the target of the jump. The jump may have happened well before this entry, because only a command shows log
-        // time. So subtract the most that log time can have advanced after the jump, and accept a majority of any configuration
-        // in the leader's log.
-        long timeMs = entry.Time.Milliseconds;
-        if (!observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, timeMs - advanceMs)))
+        // Log time has jumped. Only a new leader may do that, and only to a date that the wall clocks of a majority have reached.
+        // The jump may have happened well before this entry, because only a command shows log time. So subtract the most that log
+        // time can have advanced after the jump, and accept a majority of any configuration in the leader's log.
+        long dateMs = node.Replica.Machine.Calendar.DateOf(timeMs) - advanceMs;
+        if (isFirst && !observed.Given.Configurations.Any(given => HasMajorityReached(given.Membership, dateMs)))
         {
             cluster.Findings.Report(
-                "I18", $"the log times of leader {observed.Server} do not follow its clock: {entry.Position} has {entry.Time}, "
-                + "and the clocks of a majority have not reached it");
+                "I18", $"leader {observed.Server} lets log time jump: {entry.Position} has {entry.Time}, and the clocks of a "
+                + "majority have not reached it");
         }
 
-        if (timeMs > latest)
-        {
-            history.TimeBase = (timeMs, cluster.Now);
-        }
-
-        observed.Leader.Jump(observed.Ticks, entry.Time.Milliseconds, observed.TickBeforeMs, observed.TickMs);
-        cluster.Situations.Count(Situation.LogTimeJumped);
+        history.TimeBase = (timeMs, cluster.Now);
+        cluster.Situations.CountIf(isFirst, Situation.LogTimeJumped);
     }
 
     /// <summary>

@@ -12,10 +12,16 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     private readonly Dictionary<ServerId, long> _heardAtTick = [];
     private readonly Queue<LogIndex> _committedAtTicks = new();
     private readonly long _beginsAtTick = tick;
-    private (long StampMs, long EarliestMs, long LatestMs)? _firstStamp;
-    private long _firstStampAfterTick = tick;
+    private long? _offsetMs;
+    private int _readings;
 
     public Term Term { get; } = term;
+
+    /// <summary>Whether the leader has appended a command in this term.</summary>
+    public bool HasStamped { get; private set; }
+
+    /// <summary>The leader's monotonic clock when it began to lead, or earlier.</summary>
+    public required long BeganMs { get; init; }
 
     /// <summary>Records that the leader has handled a response to a message of this term.</summary>
     public void RecordResponse(ServerId server, long atTick) => _heardAtTick[server] = atTick;
@@ -24,21 +30,13 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
     public LogIndex CommittedBefore(int ticks) =>
         _committedAtTicks.Count >= ticks ? _committedAtTicks.ElementAt(_committedAtTicks.Count - ticks) : LogIndex.Zero;
 
-    /// <summary>
-    /// Records a tick. The leader computes its first log time from a clock reading whose exact value is not known here, and which
-    /// may be as late as the next tick. So the first tick after that log time raises the upper bound for the reading.
-    /// </summary>
-    public void Tick(long ticks, long monotonicMs, LogIndex committed)
+    public void Tick(LogIndex committed)
     {
+        _readings++;
         _committedAtTicks.Enqueue(committed);
         if (_committedAtTicks.Count > memoryTicks)
         {
             _committedAtTicks.Dequeue();
-        }
-
-        if (ticks - _firstStampAfterTick == 1 && _firstStamp is { } first)
-        {
-            _firstStamp = first with { LatestMs = monotonicMs };
         }
     }
 
@@ -56,24 +54,13 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
             membership, voter => voter == self || (_heardAtTick.TryGetValue(voter, out long at) && now - at <= withinTicks));
     }
 
-    /// <summary>Records a jump of log time. Later log times are compared with the new time.</summary>
-    public void Jump(long ticks, long stampMs, long earliestMs, long latestMs) =>
-        (_firstStampAfterTick, _firstStamp) = (ticks, (stampMs, earliestMs, latestMs));
-
-    /// <summary>
-    /// Whether a log time matches the monotonic clock: log time advances at between half and twice the speed of the clock.
-    /// </summary>
-    /// <param name="earliestMs">
-    /// The earliest monotonic time at which the leader can have computed the log time: the time of the second-to-last tick.
-    /// </param>
-    /// <param name="latestMs">
-    /// The latest monotonic time at which the leader can have computed the log time: the time of the last tick.
-    /// </param>
-    public bool IsInTime(long stampMs, long earliestMs, long latestMs)
+    /// <summary>Whether log time has advanced exactly as far as the monotonic clock since the first command of the term.</summary>
+    /// <param name="monotonicMs">The last reading of the leader's monotonic clock.</param>
+    public bool IsInTime(long stampMs, long monotonicMs)
     {
-        _firstStamp ??= (stampMs, earliestMs, latestMs);
-        long stamped = stampMs - _firstStamp.Value.StampMs;
-        return stamped >= (earliestMs - _firstStamp.Value.LatestMs) / 2
-            && stamped <= 2 * (latestMs - _firstStamp.Value.EarliestMs);
+        // A node that has just taken a time from another node does not count the interval up to its next reading.
+        _offsetMs = _readings == 0 ? null : _offsetMs ?? stampMs - monotonicMs;
+        HasStamped = true;
+        return _offsetMs is null || stampMs - monotonicMs == _offsetMs;
     }
 }

@@ -50,16 +50,14 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     public ObservedLeader? Leader { get; private set; }
 
     /// <summary>
-    /// The number of handled ticks. <see cref="TicksSeen"/> counts the checked ticks. <see cref="TickMs"/> and
-    /// <see cref="TickBeforeMs"/> are the monotonic clock at the last two ticks.
+    /// The number of handled ticks. <see cref="TicksSeen"/> counts the checked ticks. <see cref="TickMs"/> is the last
+    /// reading of the monotonic clock.
     /// </summary>
     public long Ticks { get; set; }
 
     public long TicksSeen { get; set; }
 
     public long TickMs { get; set; }
-
-    public long TickBeforeMs { get; set; }
 
     /// <summary>The latest time that the server's wall clock has shown.</summary>
     public long LatestWallMs { get; set; }
@@ -85,7 +83,7 @@ internal sealed class ObservedServer(ServerId server, int memoryTicks)
     {
         if (Leader?.Term != term)
         {
-            Leader = new ObservedLeader(term, Ticks, memoryTicks);
+            Leader = new ObservedLeader(term, Ticks, memoryTicks) { BeganMs = TickMs };
         }
     }
 

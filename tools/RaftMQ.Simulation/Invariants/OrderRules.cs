@@ -23,10 +23,12 @@ internal sealed class OrderRules
 
     private static string? CheckStream(Queue queue)
     {
-        (ulong sequence, long timeMs) = (queue.NextSequence - (ulong)queue.Messages.Count, 0);
+        (long left, long timeMs) = (queue.Messages.Count, 0);
         foreach (StoredMessage stored in queue.Messages.InOrder())
         {
-            if (stored.Holder != 0 || stored.Position != Position.Of(0, sequence++) || stored.Message.PublishedMs < timeMs)
+            long fromHere = queue.Gaps.CountBetween(StreamView.OffsetOf(stored.Position), (long)queue.NextSequence - 1);
+            if (stored.Holder != 0 || Position.PriorityOf(stored.Position) != 0 || fromHere != left--
+                || stored.Message.PublishedMs < timeMs)
             {
                 return $"Q17: {stored} of the stream {queue.Name} is held, follows a gap, or is older than the one before";
             }

@@ -57,7 +57,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
         int first = engine.Results.Settled.Count;
         foreach (Receipt receipt in settle.Receipts)
         {
-            engine.Results.Settled.Add(queue?.Settle(receipt, settle.Outcome, settle.DelayMs) ?? SettleResult.Gone);
+            engine.Results.Settled.Add(queue?.Settle(receipt, settle) ?? SettleResult.Gone);
             engine.Work += engine.Limits.WorkPerMessage;
         }
 

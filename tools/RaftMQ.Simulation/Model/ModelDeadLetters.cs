@@ -193,7 +193,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         ILookup<bool, Death> isSame = origin.Deaths.ToLookup(death => (death.Queue, death.Reason) == (queue, reason));
         Death latest = isSame[true].FirstOrDefault(
-            new Death(queue, reason, 0, engine.NowMs / 1_000, origin.Exchange, origin.RoutingKey)
+            new Death(queue, reason, 0, engine.Calendar.DateOf(engine.NowMs) / 1_000, origin.Exchange, origin.RoutingKey)
             {
                 HadMoreKeys = origin.HasMoreKeys,
                 IsFirst = origin.Deaths.Count == 0,

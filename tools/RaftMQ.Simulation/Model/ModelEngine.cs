@@ -44,6 +44,9 @@ internal sealed class ModelEngine
 
     public EngineLimits Limits { get; private set; } = new();
 
+    /// <summary>The model shares this class with the engine.</summary>
+    public LogCalendar Calendar { get; set; } = LogCalendar.Initial;
+
     /// <summary>The queues, in order of id.</summary>
     public List<ModelQueue> Queues { get; } = [];
 
@@ -163,7 +166,7 @@ internal sealed class ModelEngine
         EndSession end => _runs.Do(end),
         OpenRun open => _runs.Do(open),
         EndRun end => _runs.Do(end),
-        AdvanceTime => _time.Advance(),
+        AdvanceTime advance => _time.Advance(advance),
         RouteDeadLetters route => DeadLetters.Do(route),
         ChangeLimits change => Do(change),
         _ => throw new ArgumentOutOfRangeException(nameof(operation), operation, "the model does not know it"),

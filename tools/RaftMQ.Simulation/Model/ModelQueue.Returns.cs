@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
 
@@ -22,20 +23,22 @@ internal sealed partial class ModelQueue
     private bool CountsAllReturns => Settings.CountedFailures == FailureCounting.AllReturns;
 
     /// <summary>The result that a settle request with this receipt would have.</summary>
-    public SettleResult CheckReceipt(Receipt receipt, SettleOutcome outcome)
+    public SettleResult CheckReceipt(Receipt receipt, Settle settle)
     {
         ModelMessage? message = Find(receipt.Position);
         bool isHeld = message is not null && !Holder.IsQueue(message.Holder);
-        bool needsHold = outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
+        bool isForeign = settle.IsOfReceive && isHeld && !Holder.IsReceive(message!.Holder);
+        bool needsHold = settle.Outcome is not (SettleOutcome.Accept or SettleOutcome.Reject or SettleOutcome.Discard);
         return message is null ? SettleResult.Gone
-            : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld)
+            : receipt.DeliveryCount != message.DeliveryCount || message.IsReceiptClosed || (needsHold && !isHeld) || isForeign
                 ? SettleResult.Stale
             : SettleResult.Done;
     }
 
-    public SettleResult Settle(Receipt receipt, SettleOutcome outcome, long? delayMs)
+    public SettleResult Settle(Receipt receipt, Settle settle)
     {
-        SettleResult result = CheckReceipt(receipt, outcome);
+        (SettleOutcome outcome, long? delayMs) = (settle.Outcome, settle.DelayMs);
+        SettleResult result = CheckReceipt(receipt, settle);
         if (result != SettleResult.Done)
         {
             return result;
@@ -168,7 +171,7 @@ internal sealed partial class ModelQueue
     }.Min();
 
     /// <summary>Executes one unit of due work.</summary>
-    public void DoDue()
+    public void DoDue(long servingSinceMs)
     {
         ModelMessage? due = Messages.Where(message => message.Holder != 0 && message.UntilMs <= engine.NowMs)
             .MinBy(message => message.UntilMs);
@@ -183,6 +186,10 @@ internal sealed partial class ModelQueue
         else if (Head is { } first && IsExpired(first))
         {
             engine.DeadLetters.Die(this, first, DeathReason.Expired);
+        }
+        else if (UsedMs < servingSinceMs)
+        {
+            (UsedMs, KeptUntilMs) = (servingSinceMs, KeptUntilMs > 0 ? servingSinceMs + EngineLimits.SubscribeGraceMs : 0);
         }
         else
         {

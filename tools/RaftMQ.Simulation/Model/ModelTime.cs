@@ -1,3 +1,4 @@
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Simulation.Model;
@@ -7,12 +8,13 @@ internal sealed class ModelTime(ModelEngine engine)
 {
     private readonly Dictionary<uint, uint> _lastServed = [];
 
-    public RequestResult Advance()
+    public RequestResult Advance(AdvanceTime advance)
     {
+        engine.Calendar = advance.Step is { } step ? engine.Calendar.With(step) : engine.Calendar;
         CleanUp();
         engine.Keys.DropForgotten();
         engine.Publishing.Ids.DropForgotten(engine.NowMs);
-        Share(host => NextDue(host) is not null, DoDue);
+        Share(host => NextDue(host) is not null, (host, work) => DoDue(host, work, advance.ServingSinceMs));
         Share(host => NextWithWork(host) is not null, Serve);
         return default;
     }
@@ -35,14 +37,14 @@ internal sealed class ModelTime(ModelEngine engine)
         }
     }
 
-    private void DoDue(uint host, int work)
+    private void DoDue(uint host, int work, long servingSinceMs)
     {
         engine.DeadLetters.HasPostponed = false;
         while (MayGoOn() && NextDue(host) is { } queue)
         {
             for (; MayGoOn() && engine.Queues.Contains(queue) && queue.WakeMs <= engine.NowMs; work--)
             {
-                queue.DoDue();
+                queue.DoDue(Math.Min(servingSinceMs, engine.NowMs));
             }
 
             queue.DeleteIfAbandoned();

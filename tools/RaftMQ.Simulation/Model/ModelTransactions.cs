@@ -52,7 +52,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
 
             foreach (Receipt receipt in settle.Receipts)
             {
-                if (queue?.CheckReceipt(receipt, settle.Outcome) != SettleResult.Done
+                if (queue?.CheckReceipt(receipt, settle) != SettleResult.Done
                     || !settled.Add((settle.Queue, receipt.Position)))
                 {
                     return new RequestResult { Refusal = Refusal.StaleReceipt, RefusedOperation = i };

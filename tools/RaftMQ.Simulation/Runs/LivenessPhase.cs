@@ -132,6 +132,7 @@ internal sealed class LivenessPhase
         yield return Expect(() => IsDrained() && !_cluster.Clients.AnyWaits, TimeoutsToTheEnd, "the queues are not empty");
         yield return Expect(() => _newcomers.TrueForAll(IsVoter), TimeoutsToTheEnd, "a new node is not a voter");
         yield return Expect(IsRaised, TimeoutsToTheEnd, "the cluster does not get the version that all members support");
+        yield return Expect(IsDateRight, TimeoutsToTheEnd, "the date does not follow the wall clocks");
         yield return Expect(AreEqual, TimeoutsToTheEnd, "the states are not equal");
         yield return Expect(
             KnowIfTheyAreMembers, TimeoutsToTheEnd, "a member believes that it was removed, or a removed node does not know it");
@@ -311,6 +312,15 @@ internal sealed class LivenessPhase
         replica.Core.Membership?.Find(replica.Identity.Server.Node) is { } member
         ? member.Server == replica.Identity.Server
         : replica.Core.WasEverVoter;
+
+    /// <summary>Whether the date of the cluster is between the earliest and the latest wall clock of the healthy nodes.</summary>
+    private bool IsDateRight()
+    {
+        const int ErrorMs = 2 * Queues.LogCalendar.ToleranceMs;
+        long[] clocks = [.. HealthyNodes.Select(node => node.Clocks().WallMs)];
+        return Leader?.Replica is { } leader && leader.Machine.Calendar.DateOf(leader.Now.Milliseconds) is var dateMs
+            && dateMs >= clocks.Min() - ErrorMs && dateMs <= clocks.Max() + ErrorMs;
+    }
 
     private bool AreEqual()
     {

@@ -1,0 +1,37 @@
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Queues.Operations;
+
+/// <summary>
+/// The first entry after a restore. The old cluster may have gone on after the backup, and clients may still know its offsets,
+/// message handles and binding ids. This operation skips these values, so that they never name anything new
+/// (docs/decisions/0058).
+/// </summary>
+public readonly record struct SkipIds : IOperation<SkipIds>
+{
+    /// <inheritdoc/>
+    public OperationKind Kind => OperationKind.SkipIds;
+
+    static OperationTraits IOperation<SkipIds>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);
+
+    bool IOperation.NeedsSpace => false;
+
+    uint IOperation.ChargedVirtualHost => 0;
+
+    string? IOperation.QueueText => null;
+
+    string? IOperation.MissingPermission(IRights rights) => rights.MissingRole(UserRole.Admin);
+
+    AuditedChange IOperation.ChangeOf(in RequestResult result) => default;
+
+    RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.SkipIds();
+
+    void IOperation.Write(PayloadWriter writer)
+    {
+    }
+
+    static SkipIds IOperation<SkipIds>.Read(ref PayloadReader reader) => default;
+}

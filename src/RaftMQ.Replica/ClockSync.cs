@@ -1,0 +1,127 @@
+using RaftMQ.Consensus;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Peers;
+
+namespace RaftMQ.Replica;
+
+/// <summary>
+/// The only place that reads wall clocks for the queues (docs/decisions/0057). Followers copy the log time of the leader, so it
+/// passes from one leader to the next without any wall clock. The leader needs the wall clocks for two things: to measure an
+/// outage of the whole cluster, and to keep the <see cref="LogCalendar"/> right. Both need a majority of the clocks.
+/// </summary>
+internal sealed class ClockSync(ReplicaContext context)
+{
+    /// <summary>The maximum age of a report whose clock readings are still used.</summary>
+    private const int FreshMs = 5_000;
+
+    /// <summary>If a tick is this late, the process was paused, and no client could connect.</summary>
+    private const int PauseMs = 1_000;
+
+    private const ulong LatestMs = Message.MaxTimeMs;
+
+    private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _reports = [];
+    private Term _servingTerm;
+    private long _tickedMs;
+
+    /// <summary>The step that the wall clocks have made, and that the calendar does not have yet.</summary>
+    private ClockStep? _seen;
+
+    /// <inheritdoc cref="Queues.Operations.AdvanceTime.ServingSinceMs"/>
+    public long ServingSinceMs { get; private set; }
+
+    /// <summary>The step that belongs into the calendar. A short error of the clocks never gets that far.</summary>
+    public ClockStep? DueStep => NowMs - _seen?.FromMs >= context.Options.ClockStepMilliseconds ? _seen : null;
+
+    private long NowMs => context.Clock.Now.Milliseconds;
+
+    public void OnReport(StatusReport report)
+    {
+        _reports[report.From.Node] = (report, context.NowMs);
+        if (report.From == context.Core.Leader && report.LogTimeMs is { } timeMs)
+        {
+            context.Clock.Follow(Math.Max(timeMs, context.Core.Log.LastTime.Milliseconds));
+        }
+    }
+
+    /// <summary>Lets a new leader begin. Call it before anything is proposed.</summary>
+    public void Update()
+    {
+        if (!context.Clock.IsSet && context.LeadsWithFullState)
+        {
+            TrySetClock();
+        }
+
+        if (context.MayPropose && _servingTerm != context.Core.CurrentTerm)
+        {
+            (_servingTerm, ServingSinceMs, _seen) = (context.Core.CurrentTerm, NowMs, null);
+        }
+    }
+
+    /// <param name="tickMs">The intended time between two ticks.</param>
+    public void OnTick(int tickMs)
+    {
+        ServingSinceMs = context.NowMs - _tickedMs > tickMs + PauseMs ? NowMs : ServingSinceMs;
+        _tickedMs = context.NowMs;
+        long? offsetMs = context.MayPropose ? AgreedDateMs() - NowMs : null;
+
+        // The wait begins again if the clocks jump again.
+        bool isSame = Math.Abs(offsetMs - _seen?.OffsetMs ?? long.MaxValue) <= LogCalendar.ToleranceMs;
+        _seen = offsetMs is null ? null : new ClockStep(isSame ? _seen!.Value.FromMs : NowMs, offsetMs.Value);
+    }
+
+    /// <summary>Called when <see cref="DueStep"/> is in the log.</summary>
+    public void OnProposed(ClockStep step)
+    {
+        context.Ports.Report(new ClocksChanged(NowMs + step.OffsetMs - context.Machine.Calendar.DateOf(NowMs)));
+        _seen = null;
+    }
+
+    /// <summary>
+    /// Takes log time from a node that has kept running. If a majority has restarted, too, only their wall clocks can tell how
+    /// long the outage was. Log time then jumps to the date that a majority has reached, so one clock cannot end anything early.
+    /// </summary>
+    private void TrySetClock()
+    {
+        long? runningMs = context.Core.Peers.Max(peer => ReadingOf(peer.Server, report => report.LogTimeMs));
+        if (runningMs is not null)
+        {
+            context.Clock.Set(Math.Max(NowMs, runningMs.Value));
+        }
+        else if (Quorum.IsMajority(context.Core.Membership!, server => WallClockOf(server) is not null))
+        {
+            long outageMs = Math.Max(0, DateOfMajorityMs() - context.Machine.Calendar.DateOf(NowMs));
+            context.Clock.Set(NowMs + outageMs);
+        }
+    }
+
+    /// <summary>The date on which a majority agrees against the calendar; null if the calendar may be right.</summary>
+    private long? AgreedDateMs()
+    {
+        long dateMs = context.Machine.Calendar.DateOf(NowMs);
+        long reachedMs = DateOfMajorityMs();
+        if (reachedMs > dateMs + LogCalendar.ToleranceMs)
+        {
+            return reachedMs;
+        }
+
+        // The same count from the other end gives the earliest date that a majority has not passed.
+        ulong leftMs = Quorum.ReachedByMajority(context.Core.Membership!, server => LatestMs - DateOn(server) ?? 0);
+        long notPassedMs = (long)(LatestMs - leftMs);
+        return notPassedMs < dateMs - LogCalendar.ToleranceMs ? notPassedMs : null;
+    }
+
+    /// <summary>The latest date that the clocks of a majority have reached; 0 if too few clocks are known.</summary>
+    private long DateOfMajorityMs() => (long)Quorum.ReachedByMajority(context.Core.Membership!, server => DateOn(server) ?? 0);
+
+    /// <returns>Null if the clock is unknown, or shows a date that the queues cannot store.</returns>
+    private ulong? DateOn(ServerId server) => WallClockOf(server) is >= 0 and <= Message.MaxTimeMs and var ms ? (ulong)ms : null;
+
+    private long? WallClockOf(ServerId server) =>
+        server == context.Identity.Server ? context.WallMs : ReadingOf(server, report => report.WallMs);
+
+    /// <summary>What a clock of another server shows now, according to its last report.</summary>
+    private long? ReadingOf(ServerId server, Func<StatusReport, long?> clock) =>
+        _reports.TryGetValue(server.Node, out (StatusReport Report, long ReceivedMs) last) && last.Report.From == server
+        && context.NowMs - last.ReceivedMs is < FreshMs and var ageMs ? clock(last.Report) + ageMs : null;
+}

@@ -1,0 +1,182 @@
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Replica.Tests;
+
+/// <summary>Durations, dates and the absence of clients, while clocks jump and nodes restart (docs/decisions/0057).</summary>
+public sealed class ClockSyncTests
+{
+    private const long HourMs = 3_600_000;
+    private const long YearMs = 365 * 24 * HourMs;
+
+    /// <summary>A node that takes the time from another node loses up to one tick.</summary>
+    private const long ErrorMs = 50;
+
+    private TestCluster _cluster = null!;
+
+    private QueueReplica Leader => _cluster.Leader!.Replica;
+
+    private long DateMs => Leader.Machine.Calendar.DateOf(Leader.Now.Milliseconds);
+
+    private long TrueDateMs => _cluster[1].Clocks.WallMs - _cluster[1].WallAheadMs;
+
+    [Theory]
+    [InlineData(1, YearMs, 3)]
+    [InlineData(1, -YearMs, 30)]
+    [InlineData(3, YearMs, 30)]
+    [InlineData(3, Message.MaxTimeMs, 30)]
+    public void A_corrected_jump_of_all_clocks_changes_no_duration_and_no_date(int nodes, long jumpMs, int seconds)
+    {
+        Start(nodes);
+        (long began, long beganDate) = (Leader.Now.Milliseconds, TrueDateMs);
+
+        SetClocks(jumpMs);
+        Pass(seconds);
+        SetClocks(0);
+        Pass(30);
+
+        Leader.Now.Milliseconds.ShouldBe(began + ((seconds + 30) * 1_000));
+        Enumerable.Range(0, seconds + 30).Select(second => Leader.Machine.Calendar.DateOf(began + (second * 1_000)) - beganDate)
+            .ShouldBe(Enumerable.Range(0, seconds + 30).Select(second => second * 1_000L));
+    }
+
+    [Theory]
+    [InlineData(HourMs)]
+    [InlineData(-HourMs)]
+    public void Dates_follow_the_clocks_of_a_majority_and_not_the_clock_of_the_leader(long jumpMs)
+    {
+        Start(nodes: 3);
+        _cluster.Leader!.WallAheadMs = 2 * jumpMs;
+        Pass(30);
+        (DateMs - TrueDateMs).ShouldBe(0);
+
+        _cluster.Follower.WallAheadMs = jumpMs;
+        Pass(30);
+
+        (DateMs - TrueDateMs).ShouldBeInRange(jumpMs - ErrorMs, jumpMs + ErrorMs);
+        (Leader.Now.Milliseconds - TrueDateMs).ShouldBe(0);
+        _cluster.Leader.Reports.OfType<ClocksChanged>().ShouldHaveSingleItem();
+    }
+
+    [Fact]
+    public void The_clock_of_a_node_that_no_longer_responds_does_not_count()
+    {
+        Start(nodes: 3);
+        TestNode gone = _cluster.Follower;
+        gone.WallAheadMs = HourMs;
+        Pass(2);
+        _cluster.Isolate(gone.Id);
+
+        _cluster.Leader!.WallAheadMs = HourMs;
+        Pass(30);
+
+        DateMs.ShouldBe(TrueDateMs);
+    }
+
+    [Theory]
+    [InlineData(1, 4)]
+    [InlineData(3, 4)]
+    [InlineData(3, 40)]
+    public void An_outage_passes_at_once_and_time_then_runs_at_its_usual_speed(int nodes, int seconds)
+    {
+        Start(nodes);
+
+        Restart(downSeconds: seconds);
+
+        for (int second = 0; second < 3; second++, Pass(1))
+        {
+            (Leader.Now.Milliseconds - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
+        }
+    }
+
+    [Theory]
+    [InlineData(1u)]
+    [InlineData(2u)]
+    [InlineData(3u)]
+    public void One_node_that_restarts_with_a_wrong_clock_ends_nothing_early(uint wrong)
+    {
+        Start(nodes: 3);
+        _cluster[wrong].WallAheadMs = YearMs;
+
+        Restart(downSeconds: 4);
+
+        (Leader.Now.Milliseconds - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
+    }
+
+    [Fact]
+    public void Nodes_that_restart_one_by_one_keep_log_time_without_their_wall_clocks()
+    {
+        Start(nodes: 3);
+        for (int round = 0; round < 4; round++)
+        {
+            TestNode restarted = _cluster.Leader!;
+            restarted.Kill();
+            restarted.WallAheadMs = YearMs;
+            Pass(2);
+            _cluster.StartAndElect();
+            Pass(1);
+        }
+
+        (Leader.Now.Milliseconds - TrueDateMs).ShouldBeInRange(-4 * ErrorMs, 0);
+    }
+
+    [Fact]
+    public void After_a_start_with_a_wrong_clock_old_and_new_dates_are_right_again()
+    {
+        Start(nodes: 1);
+        (long began, long beganDate) = (Leader.Now.Milliseconds, TrueDateMs);
+        SetClocks(YearMs);
+        Restart(downSeconds: 1);
+
+        SetClocks(0);
+        Pass(30);
+        Restart(downSeconds: 5);
+
+        (DateMs - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
+        Leader.Machine.Calendar.DateOf(began).ShouldBe(beganDate);
+    }
+
+    [Theory]
+    [InlineData("all nodes stop")]
+    [InlineData("a majority stops")]
+    [InlineData("the only node pauses")]
+    public void An_unused_queue_gets_its_whole_time_again_after_an_outage(string outage)
+    {
+        Start(nodes: outage == "the only node pauses" ? 1 : 3);
+        var name = QueueName.Of("unused");
+        _cluster.Do(1, QueueRequest.Of(new DeclareQueue(name, new QueueSettings { ExpiresUnusedMs = 5_000 })));
+        TestNode[] stopped = [.. _cluster.Nodes.Where(node => outage == "all nodes stop" || node != _cluster.Leader)];
+
+        Array.ForEach(stopped, node => node.Kill());
+        _cluster[1].IsPaused = stopped.Length == 0;
+        Pass(8);
+        _cluster[1].IsPaused = false;
+        _cluster.StartAndElect();
+
+        Pass(4);
+        Leader.Machine.FindQueue(name).ShouldNotBeNull();
+        Pass(2);
+        Leader.Machine.FindQueue(name).ShouldBeNull();
+    }
+
+    private void Start(int nodes)
+    {
+        _cluster = new TestCluster(seed: 96, nodes);
+        _cluster.StartAndElect();
+        _cluster.Do(1, Ask.Create("orders"));
+    }
+
+    private void Pass(int seconds) => _cluster.Pass(100 * seconds);
+
+    private void SetClocks(long aheadMs) => _cluster.Nodes.ToList().ForEach(node => node.WallAheadMs = aheadMs);
+
+    private void Restart(int downSeconds)
+    {
+        _cluster.Nodes.ToList().ForEach(node => node.Kill());
+        Pass(downSeconds);
+        _cluster.StartAndElect();
+        _cluster.Do(1, Ask.Create("orders"));
+    }
+}
