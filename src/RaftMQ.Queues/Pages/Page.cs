@@ -65,10 +65,9 @@ internal sealed class Page<TKey, TValue>
         }
     }
 
-    /// <summary>Appends the items of another page of the same kind, starting at index <paramref name="from"/>.</summary>
-    public void Append(Page<TKey, TValue> source, int from)
+    /// <summary>Appends items of another page of the same kind, starting at index <paramref name="from"/>.</summary>
+    public void Append(Page<TKey, TValue> source, int from, int count)
     {
-        int count = source.Count - from;
         Array.Copy(source.Keys, from, Keys, Count, count);
         if (Children is not null)
         {

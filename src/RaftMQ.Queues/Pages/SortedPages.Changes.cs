@@ -1,14 +1,24 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftMQ.Queues.Pages;
 
 internal sealed partial class SortedPages<TKey, TValue>
 {
-    private const int MergeAt = 48;
+    /// <summary>
+    /// The rule for the lowest fill: any six neighbours in a branch need six pages, or would leave fewer than
+    /// <see cref="Slack"/> places free in five. So pages are at least 80 % full on average, for any order of changes.
+    /// <see cref="Footprint"/> relies on that. The rule also holds for the children of a branch that has fewer than six.
+    /// </summary>
+    private const int Neighbours = 6;
+
+    /// <summary>Without this margin, inserts and removals in turn would split and repack the same pages each time.</summary>
+    private const int Slack = 8;
 
     /// <summary>
-    /// If a collection has only one leaf, and the capacity of the leaf is at least this many times its item count, the leaf is
-    /// replaced by a smaller leaf.
+    /// If a collection has only one leaf, and the capacity of the leaf is more than this many times its item count, the leaf
+    /// is replaced by a smaller leaf.
     /// </summary>
-    private const int ShrinkFactor = 8;
+    private const int ShrinkFactor = 4;
 
     /// <summary>Adds an item with a new key.</summary>
     public void Add(TKey key, in TValue value)
@@ -62,7 +72,7 @@ internal sealed partial class SortedPages<TKey, TValue>
             store.Free(_root);
             _root = null;
         }
-        else if (_root.Count * ShrinkFactor <= _root.Keys.Length)
+        else if (_root.Count * ShrinkFactor < _root.Keys.Length)
         {
             _root = _root.Children is null ? Copy(_root, _root.Count) : _root;
         }
@@ -78,9 +88,18 @@ internal sealed partial class SortedPages<TKey, TValue>
         if (page.Children is { } children)
         {
             int child = ChildFor(page, key);
-            WritableChild(page, child);
-            Page<TKey, TValue>? next = Insert(ref children[child], key, value);
-            return next is null ? null : InsertChild(page, child + 1, next);
+            int before = WritableChild(page, child).Count;
+            if (Insert(ref children[child], key, value) is { } next)
+            {
+                return InsertChild(page, child + 1, next);
+            }
+
+            if (children[child].Count < before)
+            {
+                Compact(page, child, child);
+            }
+
+            return null;
         }
 
         int place = PlaceFor(page, key);
@@ -119,7 +138,7 @@ internal sealed partial class SortedPages<TKey, TValue>
         else
         {
             const int Half = Page<TKey, TValue>.MaxItems / 2;
-            next.Append(leaf, Half);
+            next.Append(leaf, Half, Half);
             leaf.Truncate(Half);
             place = place > Half ? ~(place - Half) : place;
         }
@@ -131,21 +150,28 @@ internal sealed partial class SortedPages<TKey, TValue>
     /// <returns>The new right sibling if the branch was split; otherwise null.</returns>
     private Page<TKey, TValue>? InsertChild(Page<TKey, TValue> branch, int place, Page<TKey, TValue> child)
     {
-        Page<TKey, TValue>? next = null;
-        if (branch.IsFull)
+        if (!branch.IsFull)
         {
-            next = store.Branch();
-            int kept = place == branch.Count ? place : Page<TKey, TValue>.MaxItems / 2;
-            next.Append(branch, kept);
-            branch.Truncate(kept);
-            if (place > kept || next.Count == 0)
-            {
-                (branch, place) = (next, place - kept);
-            }
+            branch.Open(place);
+            (branch.Keys[place], branch.Children![place]) = (child.Keys[0], child);
+            Compact(branch, place - 1, place);
+            return null;
         }
 
-        branch.Open(place);
-        (branch.Keys[place], branch.Children![place]) = (child.Keys[0], child);
+        Page<TKey, TValue> next = store.Branch();
+        int kept = place == branch.Count ? place : Page<TKey, TValue>.MaxItems / 2;
+        next.Append(branch, kept, branch.Count - kept);
+        branch.Truncate(kept);
+        if (place > kept || next.Count == 0)
+        {
+            InsertChild(next, place - kept, child);
+            Compact(branch, kept - 1, kept - 1);
+        }
+        else
+        {
+            InsertChild(branch, place, child);
+        }
+
         return next;
     }
 
@@ -161,49 +187,97 @@ internal sealed partial class SortedPages<TKey, TValue>
 
         int index = ChildFor(page, key);
         Page<TKey, TValue> child = WritableChild(page, index);
+        int before = child.Count;
         TValue removed = RemoveFrom(child, key);
+        bool hasShrunk = child.Count < before;
         if (child.Count == 0)
         {
             page.Close(index);
             store.Free(child);
         }
-        else if (child.Count < MergeAt)
+
+        if (hasShrunk)
         {
-            Merge(page, index);
+            Compact(page, index, index);
         }
 
         return removed;
     }
 
-    /// <summary>Merges a child with a neighbour if both together have at most <see cref="MergeAt"/> items.</summary>
-    private void Merge(Page<TKey, TValue> branch, int index)
+    /// <summary>
+    /// Restores the rule of <see cref="Neighbours"/> in a writable branch, after the children from index <paramref name="from"/>
+    /// to index <paramref name="to"/> have changed.
+    /// </summary>
+    private void Compact(Page<TKey, TValue> branch, int from, int to)
     {
         Page<TKey, TValue>[] children = branch.Children!;
-        int left = index + 1 < branch.Count && children[index].Count + children[index + 1].Count <= MergeAt ? index
-            : index > 0 && children[index - 1].Count + children[index].Count <= MergeAt ? index - 1
-            : -1;
-        if (left < 0)
+        int width = Math.Min(Neighbours, branch.Count);
+        int first = Math.Clamp(from - width + 1, 0, branch.Count - width);
+        int items = 0;
+        for (int i = first; i < first + width; i++)
         {
-            return;
+            items += children[i].Count;
         }
 
-        Page<TKey, TValue> target = WritableChild(branch, left);
-        Page<TKey, TValue> source = children[left + 1];
-        if (target.Count + source.Count > target.Keys.Length)
+        for (; items > ((width - 1) * Page<TKey, TValue>.MaxItems) - Slack; first++)
         {
-            target = children[left] = Copy(target, target.Count + source.Count);
+            if (first >= to || first + width == branch.Count)
+            {
+                return;
+            }
+
+            items += children[first + width].Count - children[first].Count;
         }
 
-        int first = target.Count;
-        target.Append(source, 0);
-        if (target.Children is not null)
+        Repack(branch, first, items);
+        Compact(branch, first, Math.Max(to, first + width));
+    }
+
+    /// <summary>
+    /// Spreads the items of neighbouring children evenly over as few new pages as possible. The former pages do not change,
+    /// because a capture may see them.
+    /// </summary>
+    /// <param name="first">The index of the first of these children.</param>
+    /// <param name="items">The number of items that these children have together.</param>
+    private void Repack(Page<TKey, TValue> branch, int first, int items)
+    {
+        int count = (items + Page<TKey, TValue>.MaxItems - 1) / Page<TKey, TValue>.MaxItems;
+        var packed = default(InlineArray6<Page<TKey, TValue>>);
+        int taken = 0;
+        for (int i = 0; i < count; i++)
         {
-            // The first separator key of a branch is not kept up to date, so copy the correct separator from the parent.
-            target.Keys[first] = branch.Keys[left + 1];
+            int share = (items + i) / count;
+            Page<TKey, TValue> target = packed[i] = branch.Children![first].Children is null ? store.Leaf(share) : store.Branch();
+            while (target.Count < share)
+            {
+                Page<TKey, TValue> source = branch.Children[first];
+                (int place, int moved) = (target.Count, Math.Min(share - target.Count, source.Count - taken));
+                target.Append(source, taken, moved);
+                if (taken == 0 && target.Children is not null)
+                {
+                    // The first separator key of a branch is not kept up to date, so copy the correct separator from the parent.
+                    target.Keys[place] = branch.Keys[first];
+                }
+
+                taken = (taken + moved) % source.Count;
+                if (taken == 0)
+                {
+                    branch.Close(first);
+                    store.Free(source);
+                }
+            }
         }
 
-        branch.Close(left + 1);
-        store.Free(source);
+        for (int i = 0; i < count; i++)
+        {
+            branch.Open(first + i);
+            (branch.Keys[first + i], branch.Children![first + i]) = (packed[i].Keys[0], packed[i]);
+            if (packed[i].Children is not null)
+            {
+                // Children of different branches have become neighbours.
+                Compact(packed[i], 0, packed[i].Count);
+            }
+        }
     }
 
     private static int Existing(Page<TKey, TValue> leaf, TKey key)
@@ -225,7 +299,7 @@ internal sealed partial class SortedPages<TKey, TValue>
     private Page<TKey, TValue> Copy(Page<TKey, TValue> page, int items)
     {
         Page<TKey, TValue> copy = page.Children is not null ? store.Branch() : store.Leaf(items);
-        copy.Append(page, 0);
+        copy.Append(page, 0, page.Count);
         store.Free(page);
         return copy;
     }

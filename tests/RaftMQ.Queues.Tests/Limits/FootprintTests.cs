@@ -2,6 +2,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Tests.Pages;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -58,6 +59,58 @@ public sealed class FootprintTests
         TestContext.Current.TestOutputHelper!.WriteLine($"{groups} groups: {taken / Messages} bytes for a message");
         _engine.Totals().Blocked.ShouldBe(Messages - groups);
         taken.ShouldBeLessThanOrEqualTo(Math.Min(140L * Messages, _engine.MemoryBytes));
+    }
+
+    /// <summary>Each step fills other paged collections, with keys in the order that the client chooses.</summary>
+    [Theory]
+    [MemberData(nameof(SortedPagesTests.Orders), MemberType = typeof(SortedPagesTests))]
+    public void The_estimate_holds_for_keys_in_any_order_and_after_sparse_removals(KeyOrder order)
+    {
+        const int Messages = 20_000;
+        int[] keys = order.Keys(Messages);
+        var queue = QueueName.Of("q");
+        var settings = new QueueSettings { MaxPerGroup = 1, MaxPriority = 9, DeduplicationWindowMs = 600_000 };
+        Send(1, _ => Request.Encode(new DeclareQueue(queue, settings)));
+        Send(1, _ => Request.Encode(new DeclareQueue(Name(0), QueueSettings.Default)));
+        Send(1, _ => Request.Encode(new Bind(0, Utf8Text.Of("amq.fanout"), new Utf8Text(queue.Utf8), default)));
+        Send(1, _ => Request.Encode(new Bind(0, Utf8Text.Of("amq.fanout"), new Utf8Text(Name(0).Utf8), default)));
+        var receipts = new Receipt[Messages];
+
+        ShouldFit("deadlines of delays", i => Request.Encode(
+            new Publish(MessageContent.For(Name(0), default)) { DelayMs = 60_000 + (keys[i] * 100L) }));
+        ShouldFit("groups, ids, keys, origins and shared bodies", i => Request.Encode(
+            new Publish(Rules.GroupingTests.Grouped("m", $"{keys[i]}").Content with { Exchange = "amq.fanout"u8.ToArray() })
+            {
+                Id = BitConverter.GetBytes(keys[i]),
+                Priority = (byte)(keys[i] % 10),
+            },
+            BitConverter.GetBytes(keys[i])));
+        ShouldFit("leases", i => Request.Encode(new Receive(queue, 1, 60_000 + (keys[i] * 100L))));
+        int count = 0;
+        foreach (StoredMessage held in _engine.State.Queues.Find(queue)!.Messages.In(MessageState.Held))
+        {
+            receipts[count++] = new Receipt(held.Position, 1);
+        }
+
+        count.ShouldBe(Messages);
+        int[] removed = [.. keys.Where(key => key < Messages && key % 5 > 1)];
+        Send(removed.Length, i => Request.Encode(new Settle(1, SettleOutcome.Accept, ReceiptList.Of(receipts[removed[i]]))));
+        _engine.State.Queues.Find(queue)!.Messages.Count.ShouldBe(Messages - removed.Length);
+        ShouldBeDense("sparse removals");
+
+        void ShouldFit(string what, Func<int, byte[]> request)
+        {
+            (long before, long counted) = (GC.GetTotalMemory(forceFullCollection: true), _engine.MemoryBytes);
+            Send(Messages, request);
+            ShouldBeDense(what);
+
+            // A receive adds nothing to the estimate, because a ready message counts as if it were held.
+            (GC.GetTotalMemory(forceFullCollection: true) - before)
+                .ShouldBeLessThan(Math.Max(_engine.MemoryBytes - counted, Messages * (long)Footprint.Message), what);
+        }
+
+        void ShouldBeDense(string what) =>
+            PagesInspection.CollectionsIn(_engine).ShouldAllBe(pages => pages.Leaves <= 2 + (pages.Items / 51), what);
     }
 
     [Theory]

@@ -12,6 +12,8 @@ public sealed class SortedPagesTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 60)];
 
+    public static TheoryData<KeyOrder> Orders => [.. Enum.GetValues<KeyOrder>()];
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void It_holds_what_a_sorted_dictionary_holds(int seed)
@@ -93,6 +95,66 @@ public sealed class SortedPagesTests
 
         pages.Count.ShouldBe(1_000);
         pages.LeafSizes().Average().ShouldBeGreaterThan(24);
+    }
+
+    [Theory]
+    [MemberData(nameof(Orders))]
+    public void Pages_stay_four_fifths_full_in_any_order_of_inserts_and_removals(KeyOrder order)
+    {
+        var pages = NewPages(out CaptureVersions versions);
+        int[] keys = order.Keys(40_000);
+        Change(keys, key => pages.Add(key, new Value(1)));
+        versions.Begin();
+        CapturedPages<ulong, Value> captured = pages.Capture();
+
+        Change(keys.Where(key => key % 3 == 0), key => pages.Remove(key));
+        Change(keys.Where(key => key % 3 != 0 && key % 64 != 0), key => pages.Remove(key));
+        Change(keys.Where(key => key % 3 == 0).Reverse(), key => pages.Add(key, new Value(1)));
+
+        captured.Items().Select(item => (int)item.Key).SequenceEqual(keys.Order()).ShouldBeTrue("a capture does not change");
+        keys.ShouldAllBe(key => Contains(pages, key) == (key % 3 == 0 || key % 64 == 0));
+
+        void Change(IEnumerable<int> changed, Action<ulong> change)
+        {
+            foreach (int[] chunk in changed.Chunk(97))
+            {
+                Array.ForEach(chunk, key => change((ulong)key));
+                ShouldBeFilled(pages.Capture().Root!);
+            }
+        }
+    }
+
+    /// <summary>Ranges are thinned out and filled again, so that sparse leaves meet at the ends of merged branches.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void Pages_stay_four_fifths_full_when_ranges_come_and_go(int seed)
+    {
+        var random = new Random(seed);
+        var pages = NewPages(out _);
+        bool[] isThere = new bool[60_000];
+        for (int round = 0; round < 120; round++)
+        {
+            int[] keys = ((KeyOrder)random.Next(Orders.Count)).Keys(random.Next(1, 9_000));
+            (int first, int spared, bool adds) = (random.Next(50_000), random.Next(2, 3_000), round < 20 || round % 3 == 0);
+            foreach (int key in keys.Select(key => first + key).Where(key => key % spared != 0 && isThere[key] != adds))
+            {
+                isThere[key] = adds;
+                if (adds)
+                {
+                    pages.Add((ulong)key, new Value(1));
+                }
+                else
+                {
+                    pages.Remove((ulong)key);
+                }
+            }
+
+            ShouldBeFilled(pages.Capture().Root!);
+        }
+
+        Enumerable.Range(0, isThere.Length).ShouldAllBe(key => Contains(pages, key) == isThere[key]);
     }
 
     [Fact]
@@ -177,6 +239,23 @@ public sealed class SortedPagesTests
     {
         versions = new CaptureVersions();
         return new SortedPages<ulong, Value>(new PageStore<ulong, Value>(versions, 100_000), identity: 7);
+    }
+
+    private static bool Contains(SortedPages<ulong, Value> pages, int key) => pages.TryGet((ulong)key, out _);
+
+    /// <summary>Asserts for each branch that no six neighbouring children would fit into five, with eight places left.</summary>
+    private static void ShouldBeFilled(Page<ulong, Value> page)
+    {
+        if (page.Children is null)
+        {
+            return;
+        }
+
+        Page<ulong, Value>[] children = page.Children[..page.Count];
+        int width = Math.Min(6, children.Length);
+        Enumerable.Range(0, children.Length - width + 1).Min(first => children[first..(first + width)].Sum(child => child.Count))
+            .ShouldBeGreaterThan(((width - 1) * 64) - 8);
+        Array.ForEach(children, ShouldBeFilled);
     }
 
     private static ulong PickKey(Random random, SortedDictionary<ulong, Value> model) =>
