@@ -1,7 +1,7 @@
-using System.IO.Hashing;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Pages;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues;
 
@@ -22,7 +22,7 @@ public static class MessageGroup
     internal static bool IsValid(in Field header) => header is { Type: 'S' or 'x', Value.Length: > 0 and <= byte.MaxValue };
 
     /// <summary>A hash of 63 bits. Two groups with the same hash become one group: slower, but still in order.</summary>
-    internal static ulong IdOf(ReadOnlyMemory<byte> name) => XxHash3.HashToUInt64(name.Span) >> 1;
+    internal static ulong IdOf(ReadOnlyMemory<byte> name) => KeyHash.Of(name.Span).Place >> 1;
 }
 
 /// <summary>The group of one message, in 8 bytes.</summary>

@@ -186,7 +186,7 @@ public sealed class Origin : IEquatable<Origin>
     public override bool Equals(object? obj) => Equals(obj as Origin);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => (int)Hash;
+    public override int GetHashCode() => KeyedHash.Of(Encoded.Span);
 
     private static Origin Encode(
         Utf8Text exchange, Utf8Text routingKey, Marks marks, Utf8Text lastExchange, IReadOnlyList<Death> deaths)

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.IO.Hashing;
 using System.Text;
 
 namespace RaftMQ.Queues;
@@ -44,8 +43,8 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     /// <summary>Names are equal if their bytes and virtual hosts are.</summary>
     public bool Equals(QueueName other) => VirtualHost == other.VirtualHost && Utf8.Span.SequenceEqual(other.Utf8.Span);
 
-    /// <summary>A hash that is the same in every process.</summary>
-    public override int GetHashCode() => (int)XxHash3.HashToUInt64(Utf8.Span, VirtualHost);
+    /// <summary>A <see cref="KeyedHash"/>, which differs between processes.</summary>
+    public override int GetHashCode() => KeyedHash.Of(Utf8.Span) + (int)VirtualHost;
 
     /// <summary>The name as text.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);

@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using System.Text;
 
 namespace RaftMQ.Queues;
@@ -17,8 +16,8 @@ public readonly record struct Utf8Text(ReadOnlyMemory<byte> Bytes)
     /// <summary>Texts are equal if their bytes are.</summary>
     public bool Equals(Utf8Text other) => Bytes.Span.SequenceEqual(other.Bytes.Span);
 
-    /// <summary>A hash that is the same in every process.</summary>
-    public override int GetHashCode() => (int)XxHash3.HashToUInt64(Bytes.Span);
+    /// <summary>A <see cref="KeyedHash"/>, which differs between processes.</summary>
+    public override int GetHashCode() => KeyedHash.Of(Bytes.Span);
 
     /// <summary>The decoded text, for logs and responses.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Bytes.Span);

@@ -23,7 +23,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private const int ScarceKeptCapacity = 64;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, UnsettledMessage> _byTag = [];
+    private readonly Dictionary<ulong, UnsettledMessage> _byTag = new(KeyedHash.ComparerOf<ulong>());
     private ulong _last;
     private int _gets;
     private int _uncommitted;

@@ -1,3 +1,5 @@
+using RaftMQ.Queues;
+
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>
@@ -9,7 +11,7 @@ namespace RaftMQ.Broker.Consumers;
 internal sealed class SessionIds
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<uint> _reserved = [];
+    private readonly HashSet<uint> _reserved = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>The id that was reserved last. Only tests set it.</summary>
     public uint Last { get; set; }

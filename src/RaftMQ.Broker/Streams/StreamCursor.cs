@@ -18,7 +18,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     private static readonly TimeSpan _storeInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly HashSet<long> _unsettled = [];
+    private readonly HashSet<long> _unsettled = new(KeyedHash.ComparerOf<long>());
     private Prefetch _prefetch = prefetch;
     private TaskCompletionSource? _hasSpace;
     private Action? _cancelReading;

@@ -215,8 +215,9 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         scope.Work += search;
         Steps += search + ((long)queues * Work.Group);
         Field? header = MessageGroup.HeaderOf(content);
-        _group = (MessageGroup.IdOf(header?.Value ?? content.RoutingKey), header is not null);
-        return header is not { } found || MessageGroup.IsValid(found);
+        bool isValid = header is not { } found || MessageGroup.IsValid(found);
+        _group = (isValid ? MessageGroup.IdOf(header?.Value ?? content.RoutingKey) : 0, header is not null);
+        return isValid;
     }
 
     /// <summary>Counts the planned message in the statistics of its exchange and its virtual host.</summary>

@@ -1,15 +1,21 @@
-using System.IO.Hashing;
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The part of a key's hash that a <see cref="KeyTable"/> works with.</summary>
-/// <param name="Place">The sort key under which the record is stored.</param>
+/// <summary>
+/// The hash that the replicated state stores instead of a name that a client has chosen: the first 96 bits of SHA-256. The hash
+/// is the same on every node, and a client cannot find a second name for a given hash (docs/decisions/0055).
+/// </summary>
+/// <param name="Place">The sort key under which a <see cref="KeyTable"/> stores the record.</param>
 /// <param name="Check">More bits of the hash, which distinguish keys that have the same sort key.</param>
 internal readonly record struct KeyHash(ulong Place, uint Check)
 {
     public static KeyHash Of(ReadOnlySpan<byte> key)
     {
-        UInt128 hash = XxHash128.HashToUInt128(key);
-        return new KeyHash((ulong)hash, (uint)(hash >> 64));
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        SHA256.HashData(key, hash);
+        return new KeyHash(
+            BinaryPrimitives.ReadUInt64LittleEndian(hash), BinaryPrimitives.ReadUInt32LittleEndian(hash[sizeof(ulong)..]));
     }
 }

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 internal sealed class QueueTable(EngineMemory memory)
 {
     private readonly Dictionary<QueueName, Queue> _byName = [];
-    private readonly Dictionary<uint, Queue> _byId = [];
+    private readonly Dictionary<uint, Queue> _byId = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>All queues in creation order, for snapshots. Deleted queues are removed lazily, many at a time.</summary>
     private readonly List<Queue> _inOrder = [];

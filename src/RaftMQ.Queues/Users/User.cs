@@ -29,7 +29,7 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     public string? Tags { get; init; }
 
     /// <summary>The key under which the engine counts the consumers of a user: a hash of the name, never 0.</summary>
-    public static ulong TagOf(string name) => RecordHash.OfBytes(Identity.User, Utf8Text.Of(name).Bytes.Span) | 1;
+    public static ulong TagOf(string name) => KeyHash.Of(Utf8Text.Of(name).Bytes.Span).Place | 1;
 
     /// <summary>Shows only the name, so that the password hash is never logged.</summary>
     public override string ToString() => Name;

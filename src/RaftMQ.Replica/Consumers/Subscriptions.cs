@@ -14,7 +14,7 @@ namespace RaftMQ.Replica.Consumers;
 /// </summary>
 internal sealed class Subscriptions(ReplicaContext context)
 {
-    private readonly Dictionary<ulong, IDeliveryTarget> _targets = [];
+    private readonly Dictionary<ulong, IDeliveryTarget> _targets = new(KeyedHash.ComparerOf<ulong>());
 
     /// <summary>Whether any client of this node consumes.</summary>
     public bool Any => _targets.Count > 0;
