@@ -32,7 +32,8 @@ internal static class ExchangeEndpoints
             Headers = body.Value.Headers is { } headers ? HeaderTable.Read(headers, """{"headers": {"region": "eu"}}""") : null,
         };
         QueueName[] queues = await session.FindRouteAsync(
-            session.VirtualHost.Id, Utf8Text.Of(exchange), Utf8Text.Of(body.Value.RoutingKey ?? ""), properties.Encode());
+            session.VirtualHost.Id, Utf8Text.Of(exchange), Utf8Text.Of(body.Value.RoutingKey ?? ""),
+            NewMessages.Encode(properties));
         return TypedResults.Ok(new RouteResponse([.. queues.Take(MaxRoutedNames).Select(queue => $"{queue}")], queues.Length));
     }
 

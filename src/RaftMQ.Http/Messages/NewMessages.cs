@@ -31,6 +31,14 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
         ]),
         IsRaw);
 
+    /// <exception cref="ProblemException">The headers are too large for a message.</exception>
+    public static byte[] Encode(MessageProperties properties)
+    {
+        byte[] encoded = properties.Encode();
+        return encoded.Length <= MessageContent.MaxPropertyBytes ? encoded : throw Refused(
+            "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
+    }
+
     /// <exception cref="ProblemException">A field is wrong, or the message is too large.</exception>
     public NewMessage FromJson(MessageRequest message)
     {
@@ -88,13 +96,7 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
             ReplyTo = message.ReplyTo,
             Type = message.Type,
         };
-        byte[] encoded = properties.Encode();
-        if (encoded.Length > MessageContent.MaxPropertyBytes)
-        {
-            throw Refused(
-                "headers", $"the headers have {encoded.Length} bytes", $"{MessageContent.MaxPropertyBytes} are allowed");
-        }
-
+        byte[] encoded = Encode(properties);
         QueueName queue = isExchange ? default : new QueueName(name.Bytes, session.VirtualHost.Id);
         if (payload.Length > session.Limits.MaxMessageBytes)
         {

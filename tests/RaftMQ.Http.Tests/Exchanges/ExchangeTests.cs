@@ -1,4 +1,5 @@
 using System.Text.Json;
+using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Exchanges;
@@ -30,6 +31,20 @@ public sealed class ExchangeTests
         JsonElement message = (await service.Post("/v1/queues/a/receive")).Json.GetProperty("messages")[0];
         message.GetProperty("exchange").GetString().ShouldBe("news");
         message.GetProperty("routingKey").GetString().ShouldBe("sport.chess");
+    }
+
+    [Theory]
+    [InlineData("/messages", "\"body\":\"m\",")]
+    [InlineData("/route", "")]
+    public async Task A_route_test_has_the_header_limit_of_a_publish(string path, string fields)
+    {
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
+        await service.Put(News, """{"type":"headers"}""");
+
+        Reply reply = await service.Post(News + path, $$$"""{{{{fields}}}"headers":{"h":"{{{new string('a', 262_144)}}}"}}""");
+
+        (reply.Status, reply.Reason).ShouldBe((400, "bad-value"));
+        reply.Json.GetProperty("detail").GetString()!.ShouldContain("262144 are allowed");
     }
 
     [Fact]
