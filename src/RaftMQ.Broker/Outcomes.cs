@@ -195,8 +195,8 @@ public static class Outcomes
         string? setting = isOwn ? row.LimitName : ClusterLimits.SettingOf(row);
         string limit = $"{reply.Limit} {row.Unit}{(setting is null ? "" : $" ({setting})")}";
         bool isBudget = !isOwn && row.Resource == Resource.MemoryBytes;
-        (Reason reason, string remedy) = isBudget ? (Reason.MemoryFull, "consume messages, or delete queues")
-            : row.IsSpace ? (Reason.ClusterFull, "consume messages")
+        (Reason reason, string remedy) = isBudget ? (Reason.MemoryFull, Reason.FreeSpace)
+            : row.IsSpace ? (Reason.ClusterFull, Reason.FreeSpace)
             : row.ClusterLimit == EngineLimit.MaxKeys ? (Reason.IdempotencyKeysFull, "try again later")
             : (Reason.LimitReached, "delete some");
         string what = reply.Scope switch
@@ -211,7 +211,7 @@ public static class Outcomes
             Limit = reply.Limit,
             Setting = setting,
             Advice = setting is null ? remedy
-                : isBudget ? $"{remedy}; or give the smallest node more memory"
+                : isBudget ? $"{remedy}, or give the smallest node more memory"
                 : $"{remedy}, or raise the limit with raftmq {(isOwn ? "vhost" : "cluster")} limits",
             RetryAfterSeconds = reason == Reason.IdempotencyKeysFull ? (int)Math.Max(1, (reply.RetryAfterMs + 999) / 1_000)
                 : reason.RetryAfterSeconds,

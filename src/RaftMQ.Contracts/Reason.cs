@@ -11,6 +11,9 @@ namespace RaftMQ.Contracts;
 /// <param name="RetryAfterSeconds">The earliest retry, for the header <c>Retry-After</c>; 0 if waiting does not help.</param>
 public sealed record Reason(string Token, int Status, string Title, string Advice, int RetryAfterSeconds = 0)
 {
+    /// <summary>How a client frees space. The text does not advise consuming, because that frees nothing in a stream.</summary>
+    public const string FreeSpace = "empty some queues, lower the retention of streams";
+
     /// <summary>A queue of this name exists already.</summary>
     public static readonly Reason QueueExists = new(
         "queue-exists", 409, "the queue already exists", "use it, or choose another name");
@@ -74,7 +77,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
     /// <summary>All queues together have reached a limit of the cluster.</summary>
     public static readonly Reason ClusterFull = new(
         "cluster-full", 507, "the limit for all queues together is reached",
-        "consume messages of any queue, or raise the limit with raftmq cluster limits");
+        $"{FreeSpace}, or raise the limit with raftmq cluster limits");
 
     /// <summary>
     /// The cluster, the virtual host or the user has the maximum number of a resource, such as queues, exchanges or bindings.
@@ -235,21 +238,21 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "disk-full",
         507,
         "the disk of this node or of the leader is full; nothing was done",
-        "consume messages, or free space on the disk; no restart is needed");
+        $"{FreeSpace}, or free space on the disk; no restart is needed");
 
     /// <summary>Not executed: the memory for queues is used up.</summary>
     public static readonly Reason MemoryFull = new(
         "memory-full",
         507,
         "the memory for queues is used up; nothing was done",
-        "consume messages, delete queues, or give the smallest node more memory");
+        $"{FreeSpace}, or give the smallest node more memory");
 
     /// <summary>Not executed: fewer than a majority of the nodes have space on their disks.</summary>
     public static readonly Reason NodesFull = new(
         "nodes-full",
         507,
         "too few nodes have free disk space; nothing was done",
-        "consume messages, free space on the nodes' disks, or raise their budgets");
+        $"{FreeSpace}, or give the nodes more disk space or higher budgets");
 
     /// <summary>Not executed: the node is stopping.</summary>
     public static readonly Reason Stopping = new(

@@ -39,7 +39,8 @@ public sealed class FullDiskTests
 
         Task paused = await FillAsync(channel, blocked.Task, 50_000);
 
-        (await blocked.Task.WaitAsync(TestCluster.Patience)).ShouldBe("low on disk; consume messages to free space");
+        (await blocked.Task.WaitAsync(TestCluster.Patience))
+            .ShouldBe("low on disk; empty some queues, or lower the retention of streams");
         unblocked.Task.IsCompleted.ShouldBeFalse();
         await using IConnection other = await cluster.ConnectAsync();
         await (await other.CreateChannelAsync()).QueuePurgeAsync("orders");

@@ -204,7 +204,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     {
         if (WantsBlocked)
         {
-            string reason = $"low on {shortage}; consume messages to free space";
+            string reason = $"low on {shortage}; empty some queues, or lower the retention of streams";
             Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionBlocked, writer => writer.ShortText(reason)));
         }
     }

@@ -58,7 +58,7 @@ internal static class Refusals
             var reason when reason == Reason.OutcomeUnknown => "no result in time; the last method may have been executed",
             var reason when reason == Reason.Overloaded => "the node is overloaded; try again",
             var reason when reason == Reason.DiskFull || reason == Reason.NodesFull =>
-                "a disk is full; consume messages, or free space on it",
+                $"a disk is full; {Reason.FreeSpace}, or free space on it",
             _ => "the node cannot do this now; try again",
         });
 

@@ -15,7 +15,7 @@ internal static class NodeProblems
     public const int MaxLagMs = 1_000;
 
     public const string FreeSpace =
-        "consume or purge messages, or give the node more disk or memory (docs/operations/full-disks.md)";
+        $"{Reason.FreeSpace}, or give the node more disk or memory (docs/operations/full-disks.md)";
 
     /// <summary>A disk or a memory budget is reported when this fraction is used.</summary>
     private const double NearlyFull = 0.9;

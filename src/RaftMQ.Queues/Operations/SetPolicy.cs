@@ -8,12 +8,18 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
 public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
+    /// <summary>
+    /// A policy can free space, so a full disk accepts a policy up to this size. That is enough for the longest pattern with the
+    /// usual keys. A cluster has at most 1,000 policies, so all of them fit into the reserve (docs/decisions/0009).
+    /// </summary>
+    private const int MaxBytesOnFullDisk = 2_048;
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPolicy;
 
     static OperationTraits IOperation<SetPolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
 
-    bool IOperation.NeedsSpace => true;
+    bool IOperation.NeedsSpace => Policy.TextBytes > MaxBytesOnFullDisk;
 
     uint IOperation.ChargedVirtualHost => Policy.VirtualHost;
 

@@ -45,7 +45,7 @@ public static class EffectiveSettings
         var merged = new SettingChanges();
         foreach (SettingRow row in SettingTable.Rows)
         {
-            if (MayVary(row, type) && TryMerge(row, type, own, policy, operatorPolicy, out long? value))
+            if (MayVary(row, type) && TryMerge(row, queue, policy, operatorPolicy, out long? value))
             {
                 merged.Put(row.Setting, value);
             }
@@ -97,29 +97,33 @@ public static class EffectiveSettings
         && ((settings.TryGet(QueueSetting.MaxMessages, out long? messages) && messages is not null)
             || (settings.TryGet(QueueSetting.MaxBytes, out long? bytes) && bytes is not null));
 
+    internal static bool IsRetention(QueueSetting setting, QueueType type) =>
+        type == QueueType.Stream && setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes;
+
     private static bool MayVary(SettingRow row, QueueType type) =>
         type == QueueType.Stream ? row.IsOfStreams : row.Setting != QueueSetting.Stream;
 
     /// <returns>False if neither the queue nor a policy sets the value.</returns>
     private static bool TryMerge(
-        SettingRow row, QueueType type, SettingChanges own, Policy? policy, Policy? operatorPolicy, out long? value)
+        SettingRow row, QueueDeclaration queue, Policy? policy, Policy? operatorPolicy, out long? value)
     {
         (long? ofPolicy, long? ofOperator) = (null, null);
-        bool isOwn = own.TryGet(row.Setting, out value);
+        bool isOwn = queue.Own.TryGet(row.Setting, out value);
         bool isInPolicy = policy?.Settings.TryGet(row.Setting, out ofPolicy) == true;
         bool isInOperator = operatorPolicy?.Settings.TryGet(row.Setting, out ofOperator) == true;
 
         // A policy of /v1 does not override a value that the queue sets itself.
         isInPolicy &= !isOwn || policy?.Kind != PolicyKind.Native;
 
-        // In RabbitMQ, the retention of a policy replaces the retention of a stream, even if the policy keeps more.
-        isOwn &= !(isInPolicy && type == QueueType.Stream && row.Setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes);
+        // In RabbitMQ, the retention of a policy replaces the argument of a stream, even if the policy keeps more. A value of /v1
+        // is not replaced, so that an operator can always free space.
+        isOwn &= !isInPolicy || !IsRetention(row.Setting, queue.Type) || queue.Changes.Names(row.Setting);
         if (row.IsLimit)
         {
             value = !isInPolicy ? value : isOwn ? row.Lower(value, ofPolicy) : ofPolicy;
             value = !isInOperator ? value : isOwn || isInPolicy ? row.Lower(value, ofOperator) : ofOperator;
         }
-        else if (!isOwn || (row.Merge == SettingMerge.PolicyInQuorumQueue && type == QueueType.Quorum))
+        else if (!isOwn || (row.Merge == SettingMerge.PolicyInQuorumQueue && queue.Type == QueueType.Quorum))
         {
             value = isInOperator ? ofOperator : isInPolicy ? ofPolicy : value;
         }

@@ -232,9 +232,10 @@ public sealed class QueueDeclaration : IEquatable<QueueDeclaration>
             QueueDeclaration without = Having(next.Changes.Where(each => each != setting));
 
             // If a policy sets another overflow mode, store the new mode even if it equals the default. The client's choice must
-            // win, because the overflow mode decides whether messages are lost.
-            bool isUndone = Has(without.Settings)
-                && (setting != QueueSetting.Overflow || Has(EffectiveSettings.Of(without, policy, operatorPolicy)));
+            // win, because the overflow mode decides whether messages are lost. The same holds for a stream's retention, because
+            // a policy replaces that argument.
+            bool mustWin = setting == QueueSetting.Overflow || EffectiveSettings.IsRetention(setting, Type);
+            bool isUndone = Has(without.Settings) && (!mustWin || Has(EffectiveSettings.Of(without, policy, operatorPolicy)));
             next = isUndone ? without
                 : Has(EffectiveSettings.Of(next, policy, operatorPolicy)) ? next
                 : Having(next.Changes.Then(change));

@@ -132,7 +132,8 @@ internal static partial class ReplicaLogLines
 
     [LoggerMessage(
         LogLevel.Warning,
-        "{Disk} is full except for the reserve: publishes are refused; consume messages or free some space")]
+        "{Disk} is full except for the reserve: publishes are refused; empty some queues, lower the retention of streams, "
+        + "or free some space")]
     public static partial void DiskFull(ILogger logger, string disk);
 
     [LoggerMessage(LogLevel.Warning, "{Disk} is full and the reserve is used up: this node stores nothing more; free some space")]

@@ -41,6 +41,25 @@ public sealed partial class LimitRefusalTests
         { RequestOutcome.DiskFull, NodeLimit.NodesWithSpace },
     };
 
+    /// <summary>The publish may go to a stream, and consuming a stream frees nothing.</summary>
+    [Theory]
+    [InlineData(NodeLimit.Disk, Resource.None)]
+    [InlineData(NodeLimit.NodesWithSpace, Resource.None)]
+    [InlineData(NodeLimit.None, Resource.Bytes)]
+    [InlineData(NodeLimit.None, Resource.MemoryBytes)]
+    public async Task A_lack_of_space_advises_a_lower_retention_and_not_consuming(NodeLimit limit, Resource resource)
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Prescribed = limit == NodeLimit.None
+            ? new(RequestOutcome.Replied, null) { Reply = new() { Refusal = Refusal.LimitReached, Resource = resource } }
+            : new(RequestOutcome.DiskFull, null) { Limit = new LimitReached(limit, 0) };
+
+        string detail = (await service.Post("/v1/queues/t/messages", """{"body":"m"}""")).Json.GetProperty("detail").GetString()!;
+
+        detail.ShouldContain("retention");
+        detail.ShouldNotContain("consum");
+    }
+
     [Theory]
     [MemberData(nameof(OfTheCluster))]
     public async Task The_cluster_names_its_limits_by_key_and_value(Refusal refusal, Resource resource)

@@ -99,6 +99,22 @@ public sealed class EffectiveSettingsTests
         (merged.MaxMessages, merged.TimeToLiveMs, merged.Overflow).ShouldBe((3, 9, QueueOverflow.Reject));
     }
 
+    [Theory]
+    [InlineData("", 5, 5)]
+    [InlineData("max-length-bytes=5", 5, 5)]
+    [InlineData("max-length-bytes=9", 5, 5)]
+    [InlineData("", 500, 100)]
+    public void A_change_can_lower_the_retention_that_a_policy_gives_a_stream(string arguments, long changed, long effective)
+    {
+        Policy policy = Written.Policy("max-length-bytes=100");
+        QueueDeclaration stream = Written.Queue(QueueType.Stream, arguments);
+        EffectiveSettings.Of(stream, policy, null).MaxBytes.ShouldBe(100);
+
+        stream = stream.With(new SettingChanges().Set(QueueSetting.MaxBytes, changed), policy);
+
+        EffectiveSettings.Of(stream, policy, null).MaxBytes.ShouldBe(effective);
+    }
+
     [Fact]
     public void A_native_queue_with_a_limit_still_refuses_under_a_lower_limit_of_RabbitMQ()
     {

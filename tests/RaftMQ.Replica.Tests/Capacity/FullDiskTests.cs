@@ -1,7 +1,10 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
@@ -101,6 +104,43 @@ public sealed class FullDiskTests
 
             cluster.Pass(10);
         }
+    }
+
+    [Theory]
+    [InlineData(PolicyKind.Native)]
+    [InlineData(PolicyKind.RabbitMq)]
+    [InlineData(PolicyKind.Operator)]
+    public void A_policy_that_lowers_the_retention_of_a_stream_frees_a_full_disk(PolicyKind kind)
+    {
+        var cluster = new TestCluster(seed: 27, nodes: 1);
+        TestNode node = cluster.StartAndElect();
+        cluster.Do(1, QueueRequest.Of(new DeclareQueue(QueueName.Of("s"), EffectiveSettings.DefaultsOf(QueueType.Stream))));
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (10 * TestNode.WalOptions.SegmentBytes);
+        cluster.Until(() => !Publishes() && !node.Replica.Core.AcceptsPublishes);
+        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, new SettingChanges().Set(QueueSetting.MaxBytes, 9_000));
+        var definition = FieldTable.Of([new("max-length-bytes", 9_000L)]);
+        policy = kind == PolicyKind.Native ? policy
+            : Policy.Create(policy, kind == PolicyKind.Operator, PolicyScope.Streams, definition, out _)!;
+
+        cluster.Do(1, QueueRequest.Of(new SetPolicy(policy))).IsDone().ShouldBeTrue();
+
+        cluster.Until(Publishes);
+        node.Replica.Machine.MessageCount.ShouldBe(1);
+
+        bool Publishes() => cluster.Do(1, Ask.Publish("s", new byte[8_000])).IsDone();
+    }
+
+    [Fact]
+    public void A_full_disk_refuses_a_policy_that_is_too_large_for_the_reserve()
+    {
+        var cluster = new TestCluster(seed: 27, nodes: 1);
+        cluster.StartAndElect().Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
+        var head = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, new SettingChanges());
+        var definition = FieldTable.Of(Enumerable.Repeat(KeyValuePair.Create("max-length", (object?)1L), 200));
+
+        Policy policy = Policy.Create(head, isOperator: false, PolicyScope.All, definition, out _)!;
+
+        cluster.Do(1, QueueRequest.Of(new SetPolicy(policy))).Outcome.ShouldBe(RequestOutcome.DiskFull);
     }
 
     [Fact]
