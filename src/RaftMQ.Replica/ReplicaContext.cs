@@ -1,5 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Events;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Storage.Identity;
@@ -14,6 +16,11 @@ internal sealed class ReplicaContext(
 {
     /// <summary>A disk counts as stalled if one write takes this long.</summary>
     private const int StalledDiskMs = 1_000;
+
+    /// <summary>The minimum time between two reports of a failed read, because a client can repeat the read.</summary>
+    private const int BetweenFailedReadsMs = 1_000;
+
+    private long _nextFailedReadMs;
 
     public ReplicaOptions Options { get; } = options;
 
@@ -132,6 +139,31 @@ internal sealed class ReplicaContext(
     /// again, within this time.
     /// </summary>
     private int LagLimitMs => Math.Max(StalledDiskMs, ElectionTimeoutMs);
+
+    /// <summary>
+    /// Reads the state for a request. A read changes nothing, so the node can go on after an exception (docs/decisions/0032).
+    /// </summary>
+    /// <returns>False after an exception. The caller ends the request with <see cref="RequestOutcome.ReadFailed"/>.</returns>
+    public bool TryRead<TRequest, TValue>(
+        TRequest request, Func<QueueEngine, TRequest, TValue> read, [MaybeNullWhen(false)] out TValue value)
+    {
+        try
+        {
+            value = read(Machine, request);
+            return true;
+        }
+        catch (Exception error)
+        {
+            if (NowMs >= _nextFailedReadMs)
+            {
+                _nextFailedReadMs = NowMs + BetweenFailedReadsMs;
+                Ports.Report(new ReadFailed(error));
+            }
+
+            value = default;
+            return false;
+        }
+    }
 
     public void OnTick(TickInput tick)
     {

@@ -197,7 +197,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     public void Fail(Exception error)
     {
         Log.InternalError(_logger, error);
-        Close(new AmqpException(ReplyCode.InternalError, "an internal error; see the log of the node"));
+        Close(new AmqpException(ReplyCode.InternalError, Refusals.InternalError));
     }
 
     void IConnectedClient.OnBlocked(string shortage)

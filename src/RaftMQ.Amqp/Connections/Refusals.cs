@@ -10,12 +10,14 @@ namespace RaftMQ.Amqp.Connections;
 internal static class Refusals
 {
     public const string Stopping = "this node is stopping; connect to another one";
+    public const string InternalError = "an internal error; see the log of the node";
 
     private const string NoLeader = "the cluster has no leader at the moment; connect again";
 
     /// <param name="what">The subject of the request, for example "queue 'a' in vhost '/'".</param>
     public static AmqpException Of(Problem problem, string what) =>
-        problem.IsAccessDenied ? new(ReplyCode.AccessRefused, problem.Text)
+        problem.Reason == Reason.Internal && problem.Refusal == Refusal.None ? new(ReplyCode.InternalError, InternalError)
+        : problem.IsAccessDenied ? new(ReplyCode.AccessRefused, problem.Text)
         : problem.IsOfAccessCheck ? new(ReplyCode.ConnectionForced, problem.Text)
         : problem.IsComplete ? new(ReplyCode.PreconditionFailed, problem.Text)
         : problem.Refusal != Refusal.None || problem.Reason == Reason.TransactionTooLarge ? OfRefusal(problem, what)

@@ -135,7 +135,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
             state => (HasSpace(state), state.VirtualHosts().Find(host)?.Epoch ?? 0),
             CancellationToken.None);
         Epoch = read.Value.HasSpace ? read.Value.Epoch : Epoch;
-        return read.Value.HasSpace || read.Outcome == RequestOutcome.Stopping;
+        return read.Value.HasSpace || read.Outcome is RequestOutcome.Stopping or RequestOutcome.ReadFailed;
     }
 
     /// <summary>

@@ -68,19 +68,18 @@ public sealed partial class BrokerSession
     {
         Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
 
-        ReadResult<IReadOnlyList<ReceivedMessage>> read;
-        while ((read = await Node.ReadMessagesAsync(Find, isLocal: true, Aborted)).Outcome != RequestOutcome.Replied
-            && !Client.HasEnded)
+        IReadOnlyList<ReceivedMessage>? read;
+        while ((read = await TryReadMessagesAsync(Find, Aborted)) is null && !Client.HasEnded)
         {
             await Task.Delay(_retryInterval);
         }
 
-        IReadOnlyList<ReceivedMessage> found = read.Value ?? [];
+        IReadOnlyList<ReceivedMessage> found = read ?? [];
         int next = 0;
         return Array.ConvertAll<Delivery, MessageContent?>(deliveries, delivery =>
         {
             bool isFound = next < found.Count && found[next].Delivery == delivery;
-            _broker.StreamGaps.Record(delivery.Queue, delivery.IsOfStream && !isFound && read.Value is not null ? 1 : 0);
+            _broker.StreamGaps.Record(delivery.Queue, delivery.IsOfStream && !isFound && read is not null ? 1 : 0);
             return isFound ? found[next++].Content : null;
         });
     }

@@ -121,7 +121,7 @@ public sealed partial class BrokerSession
             using (await ofConnection.TakeAsync(user, stopped))
             using (await _broker.StreamReads.TakeAsync(user, stopped))
             {
-                if ((await Node.ReadMessagesAsync(FindToFilter, isLocal: true, stopped)).Value is { } loaded)
+                if (await TryReadMessagesAsync(FindToFilter, stopped) is { } loaded)
                 {
                     _broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
                     return page is null || !arguments.HasFilter ? page : page with

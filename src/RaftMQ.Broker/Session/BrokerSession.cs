@@ -163,6 +163,14 @@ public sealed partial class BrokerSession
         return ValueOf(isStale ? new ReadResult<TValue>(RequestOutcome.NotReady, 0, result.Leader) : result);
     }
 
+    /// <summary>Reads messages from this node's state. Returns null if the node is busy, so that a retry may help.</summary>
+    private async ValueTask<IReadOnlyList<ReceivedMessage>?> TryReadMessagesAsync(
+        Func<QueueEngine, Delivery[]> find, CancellationToken cancellation)
+    {
+        ReadResult<IReadOnlyList<ReceivedMessage>> read = await Node.ReadMessagesAsync(find, isLocal: true, cancellation);
+        return read.Outcome == RequestOutcome.ReadFailed ? throw new ProblemException(new Problem(Reason.Internal)) : read.Value;
+    }
+
     private TValue ValueOf<TValue>(in ReadResult<TValue> result)
     {
         LastIndex = result.Index;

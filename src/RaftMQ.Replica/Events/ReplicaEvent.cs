@@ -10,3 +10,6 @@ public abstract record ReplicaEvent
     {
     }
 }
+
+/// <summary>Reading the state for a request threw an exception. Only that request has failed.</summary>
+public sealed record ReadFailed(Exception Error) : ReplicaEvent;

@@ -34,11 +34,16 @@ internal sealed class ClientRequests(
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
         operation.BeginWait(context, deadlines);
+        bool looksEmpty = false;
         if (RefusalOf(operation) is var (outcome, limit))
         {
             Refuse(operation, outcome, limit);
         }
-        else if (operation.Request.ReceivesFrom is { } queue && LooksEmpty(queue))
+        else if (operation.Request.ReceivesFrom is { } queue && !context.TryRead(queue, LooksEmpty, out looksEmpty))
+        {
+            Refuse(operation, RequestOutcome.ReadFailed);
+        }
+        else if (looksEmpty)
         {
             operation.Stage = OperationStage.Reading;
             reads.RequestIndex(operation);
@@ -272,14 +277,21 @@ internal sealed class ClientRequests(
     /// <summary>Continues a receive request whose read index is applied, so that the state is recent enough.</summary>
     private void Serve(PendingOperation receive)
     {
-        QueueInfo? queue = context.Machine.FindQueue(receive.Request.ReceivesFrom!.Value);
+        QueueName name = receive.Request.ReceivesFrom!.Value;
+        if (!context.TryRead(name, static (queues, name) => queues.FindQueue(name), out QueueInfo? queue)
+            || !context.TryRead(name, LooksEmpty, out bool looksEmpty))
+        {
+            Refuse(receive, RequestOutcome.ReadFailed);
+            return;
+        }
+
         receive.Applied = (new RequestResult { Received = new(queue?.Id ?? 0) }, context.Applied.Index);
         if (queue is null)
         {
             receive.Applied = (new RequestResult { Refusal = Refusal.NoSuchQueue }, context.Applied.Index);
             EndWith(receive, []);
         }
-        else if (!LooksEmpty(queue.Name))
+        else if (!looksEmpty)
         {
             receive.BeginWait(context, deadlines);
             batches.Add(receive);
@@ -312,12 +324,13 @@ internal sealed class ClientRequests(
             return (RequestOutcome.DiskFull, capacity.Limit);
         }
 
-        // A repeated request gets its stored result, so it needs no disk space.
-        bool isNew = operation.Request.AddsToQueues && !context.Machine.HasRequestKey(operation.Request.Key.Span);
         long bytes = batches.WaitingBytes + operation.Request.Encoded.Length;
         bool addsMessages = operation.Request.Kind is OperationKind.Publish or OperationKind.Transaction;
-        return !isNew ? null : capacity.RefusalOfPublish(bytes)
+        (RequestOutcome, LimitReached)? refusal = !operation.Request.AddsToQueues ? null : capacity.RefusalOfPublish(bytes)
             ?? (addsMessages ? capacity.RefusalOfShare(operation.Request.Client.VirtualHost, bytes) : null);
+
+        // A repeated request gets its stored result, so it needs no disk space.
+        return refusal is null || context.Machine.HasRequestKey(operation.Request.Key.Span) ? null : refusal;
     }
 
     /// <summary>
@@ -326,8 +339,8 @@ internal sealed class ClientRequests(
     /// exclusive queue, a stream, or a queue with a single active consumer. Also false while messages are blocked, because the
     /// request must follow the client's earlier acknowledgement, which activates one of them.
     /// </summary>
-    private bool LooksEmpty(QueueName name) => !context.Machine.CanReceiveFrom(name)
-        && context.Machine.FindQueue(name) is null or
+    private static bool LooksEmpty(QueueEngine queues, QueueName name) => !queues.CanReceiveFrom(name)
+        && queues.FindQueue(name) is null or
         { Owner: 0, Blocked: 0, Settings: { ExpiresUnusedMs: 0, IsStream: false, SingleActiveConsumer: false } };
 
     private void OnApplied(PendingOperation operation, EngineResults results, in RequestResult reply, LogIndex index)

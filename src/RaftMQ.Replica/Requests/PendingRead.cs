@@ -10,7 +10,7 @@ internal interface IPendingRead
     bool IsLocal { get; }
 
     /// <summary>Executes the read. The caller must ensure that the state is recent enough.</summary>
-    void Serve(QueueEngine queues, LogIndex index, NodeId? leader);
+    void Serve(ReplicaContext context);
 }
 
 /// <summary>The result of a read.</summary>
@@ -46,8 +46,10 @@ public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : Pendin
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<TValue>(outcome, 0, leader) { Limit = limit });
 
-    void IPendingRead.Serve(QueueEngine queues, LogIndex index, NodeId? leader) =>
-        End(new ReadResult<TValue>(RequestOutcome.Replied, index.Value, leader, read(queues)));
+    void IPendingRead.Serve(ReplicaContext context) =>
+        End(context.TryRead(read, static (queues, read) => read(queues), out TValue? value)
+            ? new ReadResult<TValue>(RequestOutcome.Replied, context.Applied.Index.Value, context.Core.Leader?.Node, value)
+            : new ReadResult<TValue>(RequestOutcome.ReadFailed, 0, context.Core.Leader?.Node));
 
     private void End(in ReadResult<TValue> result)
     {

@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Consensus.Messages;
+using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Apply;
 
@@ -190,16 +191,25 @@ internal sealed class ReadTracker(ReplicaContext context, Deadlines deadlines, C
 
     private void ServeRead(PendingRequest read)
     {
-        ((IPendingRead)read).Serve(context.Machine, context.Applied.Index, context.Core.Leader?.Node);
+        ((IPendingRead)read).Serve(context);
         context.Ports.Complete(read);
     }
 
     private void ServeMessages(PendingMessages request)
     {
-        request.Find(context.Machine, context.Applied.Index);
-        if (contents.TryLoad(request) is { } messages)
+        if (!context.TryRead(request, FindAndLoad, out ReceivedMessage[]? messages))
+        {
+            End(request, RequestOutcome.ReadFailed);
+        }
+        else if (messages is not null)
         {
             End(request, messages);
         }
+    }
+
+    private ReceivedMessage[]? FindAndLoad(QueueEngine queues, PendingMessages request)
+    {
+        request.Find(queues, context.Applied.Index);
+        return contents.TryLoad(request);
     }
 }

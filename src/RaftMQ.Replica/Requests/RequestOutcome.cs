@@ -34,4 +34,7 @@ public enum RequestOutcome : byte
 
     /// <summary>Not executed: the client has disconnected.</summary>
     Cancelled = 8,
+
+    /// <summary>Not executed: reading the state threw an exception, which is an internal error. A retry does not help.</summary>
+    ReadFailed = 9,
 }

@@ -62,7 +62,10 @@ internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
         context.Ports.Complete(poll);
     }
 
-    private bool HasChanged(PendingAppend poll) => context.Machine.FindStream(poll.Stream)?.NextOffset != poll.NextOffset;
+    /// <summary>Also true if the stream cannot be read. The next read of the client then fails with the same error.</summary>
+    private bool HasChanged(PendingAppend poll) =>
+        !context.TryRead(poll.Stream, static (queues, stream) => queues.FindStream(stream)?.NextOffset, out long? next)
+        || next != poll.NextOffset;
 }
 
 /// <summary>

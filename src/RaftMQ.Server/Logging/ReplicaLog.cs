@@ -142,6 +142,9 @@ internal static class ReplicaLog
             case InvalidMessageDropped e:
                 ReplicaLogLines.InvalidMessageDropped(logger, e.From, e.Reason, e.Dropped);
                 break;
+            case ReadFailed e:
+                ReplicaLogLines.ReadFailed(logger, e.Error);
+                break;
             case InvalidEntryApplied e:
                 ReplicaLogLines.InvalidEntryApplied(logger, e.Entry, e.Reason);
                 break;

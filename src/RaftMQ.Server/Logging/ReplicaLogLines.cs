@@ -127,6 +127,9 @@ internal static partial class ReplicaLogLines
         + "upgraded, check that node and who can reach the peer port")]
     public static partial void VersionRefused(ILogger logger, NodeId node, string reason);
 
+    [LoggerMessage(LogLevel.Error, "a read failed with an internal error, and so did its request; please report it")]
+    public static partial void ReadFailed(ILogger logger, Exception error);
+
     [LoggerMessage(LogLevel.Information, "{Disk} has space again: publishes are accepted")]
     public static partial void DiskSpaceAvailable(ILogger logger, string disk);
 

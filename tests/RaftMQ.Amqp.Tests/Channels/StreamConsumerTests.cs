@@ -250,6 +250,27 @@ public sealed class StreamConsumerTests : ChannelTest
         Delivered.ShouldBe(["c:0", "c:1", "c:2"]);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_read_that_throws_closes_only_its_connection_with_an_internal_error(bool isOfStream)
+    {
+        await AppendAsync(1);
+        await using IConnection connection = await Cluster.ConnectAsync();
+        IChannel channel = await connection.CreateChannelAsync();
+        Cluster.Queues.ReadsThrow = true;
+
+        Task asked = isOfStream
+            ? channel.BasicConsumeAsync("s", autoAck: true, new AsyncEventingBasicConsumer(channel))
+            : channel.QueueDeclarePassiveAsync("s");
+        await asked.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        await Eventually.TrueAsync(() => connection.CloseReason is not null, () => "the connection is still open");
+        connection.CloseReason!.ReplyCode.ShouldBe((ushort)541);
+        Cluster.Queues.ReadsThrow = false;
+        (await Channel.MessageCountAsync("s")).ShouldBe(1U);
+    }
+
     private long StoredOffset() => Cluster.Queues
         .ReadAsync(state => state.FindStream(QueueName.Of("s"))!.Value.StoredOffsets.Values.SingleOrDefault(-1), default)
         .AsTask().Result.Value;

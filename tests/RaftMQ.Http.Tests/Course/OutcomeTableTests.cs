@@ -25,6 +25,7 @@ public sealed class OutcomeTableTests
     [InlineData(RequestOutcome.DiskFull, 507, "disk-full", null)]
     [InlineData(RequestOutcome.Stopping, 503, "stopping", "1")]
     [InlineData(RequestOutcome.OutcomeUnknown, 504, "outcome-unknown", null)]
+    [InlineData(RequestOutcome.ReadFailed, 500, "internal-error", null)]
     public async Task An_outcome_without_a_reply_says_whether_the_request_may_have_been_done(
         RequestOutcome outcome,
         int status,
@@ -176,8 +177,8 @@ public sealed class OutcomeTableTests
     public async Task Every_outcome_has_a_place_in_the_table()
     {
         await using Service service = await Service.StartAsync();
-        foreach (
-            RequestOutcome outcome in Enum.GetValues<RequestOutcome>().Except([RequestOutcome.Replied, RequestOutcome.Cancelled]))
+        foreach (RequestOutcome outcome in Enum.GetValues<RequestOutcome>()
+            .Except([RequestOutcome.Replied, RequestOutcome.Cancelled, RequestOutcome.ReadFailed]))
         {
             service.Node.Prescribed = new OperationResult(outcome, null);
             (await service.Get("/message/t")).Reason.ShouldNotBe("internal-error", outcome.ToString());

@@ -26,6 +26,7 @@ public sealed partial class ReplicaLogTests
         "refused", 1, 2L, true, new NodeId(3), new Term(4), new LogIndex(5), new LogPosition(new LogIndex(5), new Term(4)),
         new ServerId(new NodeId(3), 6), new ClusterId(7), 8UL, _member, _olderCopy, new LostData(1, 2, 3),
         new EventList<NodeId>([new NodeId(1), new NodeId(2)]), new EventList<Member>([_member]), new LeadershipTransfer(null),
+        new InvalidOperationException(),
     ];
 
     public static TheoryData<Type> Kinds =>

@@ -27,6 +27,9 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     /// <summary>Runs before message payloads are read from the log.</summary>
     public Func<Task> BeforeLoad { get; set; } = () => Task.CompletedTask;
 
+    /// <summary>Whether linearizable reads and reads of messages throw on the thread of the replica.</summary>
+    public bool ReadsThrow { get; set; }
+
     /// <summary>How many clients have stopped receiving direct replies.</summary>
     public int EndedReplies { get; private set; }
 
@@ -74,13 +77,13 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
     public void Release(in OperationResult result) => node.Release(result);
 
     public ValueTask<ReadResult<TValue>> ReadAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
-        node.ReadAsync(read, cancellation);
+        node.ReadAsync(OrThrow(read), cancellation);
 
     public async ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation)
     {
         await BeforeLoad();
-        return await node.ReadMessagesAsync(find, isLocal, cancellation);
+        return await node.ReadMessagesAsync(OrThrow(find), isLocal, cancellation);
     }
 
     public ValueTask<ReadResult<TValue>> ReadLocalAsync<TValue>(Func<QueueEngine, TValue> read, CancellationToken cancellation) =>
@@ -94,4 +97,7 @@ public sealed class NodeQueues(RaftNode node) : IQueueService
         node.ChangeAsync(change, cancellation);
 
     public IAsyncEnumerable<ReadOnlyMemory<byte>> BackupAsync(CancellationToken cancellation) => node.BackupAsync(cancellation);
+
+    private Func<QueueEngine, T> OrThrow<T>(Func<QueueEngine, T> read) =>
+        ReadsThrow ? _ => throw new InvalidOperationException("a bug in a read") : read;
 }

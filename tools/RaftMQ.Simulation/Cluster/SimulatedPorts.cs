@@ -149,6 +149,10 @@ internal sealed class SimulatedPorts(SimulatedProcess process, SimulatedCluster 
             // This event is always a bug here, because the simulator never restores a folder from a backup.
             cluster.Findings.Report("I20", $"node {_node.Id} has lost data that it had confirmed: {happened}");
         }
+        else if (happened is ReadFailed failed)
+        {
+            cluster.Findings.Report("I22", $"a read on node {_node.Id} has thrown {failed.Error}");
+        }
         else if (happened is VersionRefused refused)
         {
             OnVersionRefused(refused.Reason);
