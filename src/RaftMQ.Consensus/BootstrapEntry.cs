@@ -75,7 +75,7 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
         Membership.ClusterVersionIn(payload.Length > HeaderBytes ? payload[HeaderBytes..] : default);
 }
 
-/// <summary>128 random bits, the key with which every node of a cluster signs receipts. A restored cluster gets a new key.</summary>
+/// <summary>128 random bits, the key with which the nodes sign receipts. A restored cluster gets a new key.</summary>
 public readonly record struct ClusterSecret(UInt128 Value)
 {
     /// <summary>Hides the value, so that it is never logged.</summary>

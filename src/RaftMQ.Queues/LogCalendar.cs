@@ -60,7 +60,7 @@ public sealed class LogCalendar
         return jumpMs ?? 0;
     }
 
-    /// <summary>Adds a step. A step that reverts the previous step shows that the clocks were wrong, so both are dropped.</summary>
+    /// <summary>Adds a step. If it reverts the previous step, the clocks were wrong, and both steps are dropped.</summary>
     internal LogCalendar With(ClockStep step)
     {
         if (_steps is [.., var before, _] && Math.Abs(before.OffsetMs - step.OffsetMs) <= ToleranceMs)

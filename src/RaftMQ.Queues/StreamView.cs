@@ -58,7 +58,7 @@ public readonly struct StreamView
         return OffsetFrom(low);
     }
 
-    /// <summary>The offset of the first stored message at or after an offset; <see cref="NextOffset"/> if there is none.</summary>
+    /// <summary>The offset of the first stored message from an offset on; <see cref="NextOffset"/> if there is none.</summary>
     public long OffsetFrom(long offset) => TryGetFrom(offset, out StoredMessage stored) ? OffsetOf(stored.Position) : NextOffset;
 
     /// <summary>Returns consecutive messages from an offset, or from <see cref="FirstOffset"/> if that is later.</summary>

@@ -218,7 +218,7 @@ public sealed class QueueReplica
         if (IsClusterIdle && inputs.Count > 0)
         {
             // Update the clock first. The last tick of an idle node is too old to compute a request's deadline or timestamp.
-            Observe(new ClockInput(monotonicMs, wallMs));
+            Handle(new ClockInput(monotonicMs, wallMs));
         }
 
         for (int i = 0; i < MaxInputsPerTurn && End is null && inputs.TryDequeue(out ReplicaInput? input); i++)
@@ -228,14 +228,14 @@ public sealed class QueueReplica
                 _stopStartedMs ??= monotonicMs;
             }
 
-            Observe(input);
+            Handle(input);
         }
 
         if (End is null && monotonicMs >= NextTickMs)
         {
             // Skip missed ticks. A burst of ticks would end an election timeout before any message could arrive.
             _lastTickMs = Math.Max(NextTickMs, monotonicMs - TickMs);
-            Observe(new TickInput(monotonicMs, wallMs));
+            Handle(new TickInput(monotonicMs, wallMs));
         }
 
         if (End is null)
@@ -258,6 +258,7 @@ public sealed class QueueReplica
     /// <summary>Handles one input. <see cref="EndTurn"/> later does the work that the input causes.</summary>
     internal void Handle(ReplicaInput input)
     {
+        OnInput?.Invoke(input);
         _idle.OnInput(input);
         switch (input)
         {
@@ -427,12 +428,6 @@ public sealed class QueueReplica
             // This node was removed, so it will not learn whether its requests are committed.
             _requests.EndAll(RequestOutcome.NoLeader);
         }
-    }
-
-    private void Observe(ReplicaInput input)
-    {
-        OnInput?.Invoke(input);
-        Handle(input);
     }
 
     /// <summary>

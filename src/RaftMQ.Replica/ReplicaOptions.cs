@@ -87,7 +87,7 @@ public sealed record ReplicaOptions
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
-    /// <summary>How long the wall clocks of a majority must keep a change before dates follow them (docs/decisions/0057).</summary>
+    /// <summary>How long a change of the wall clocks must last before dates follow it (docs/decisions/0057).</summary>
     public int ClockStepMilliseconds { get; init; } = 20_000;
 
     /// <summary>

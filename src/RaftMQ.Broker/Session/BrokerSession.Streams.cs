@@ -55,7 +55,7 @@ public sealed partial class BrokerSession
         return new StreamMessages(messages, new StreamPosition(page.Next, id), skipped);
     }
 
-    /// <summary>The stored offsets of a stream by the names of their readers, and the number of messages from an offset on.</summary>
+    /// <summary>The stored offsets of a stream by reader, and a function that counts the messages from an offset on.</summary>
     public async Task<(ImmutableSortedDictionary<Utf8Text, long> ByReader, Func<long, long> LagOf)> ListOffsetsAsync(
         QueueName queue)
     {

@@ -52,7 +52,8 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
         if (page.Skipped > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; continuing at offset {next.Offset}");
+                $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; "
+                + $"continuing at offset {next.Offset}");
         }
 
         try

@@ -23,7 +23,8 @@ internal static class MessageWriter
 
     /// <summary>Sends a <see cref="ReceiveResponse"/>.</summary>
     public static Task SendReceivedAsync(
-        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received, ReceiptSigner signer, LogCalendar calendar) =>
+        HttpContext context, QueueName queue, IReadOnlyList<ReceivedMessage> received, ReceiptSigner signer,
+        LogCalendar calendar) =>
         SendAsync(context, [.. received.Select(message => new MessageJson(
             message, message.Content.Body, calendar,
             writer => writer.WriteString("receipt", signer.Write(queue, message.Delivery))))]);

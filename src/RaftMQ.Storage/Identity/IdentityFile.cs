@@ -95,7 +95,7 @@ public static class IdentityFile
         {
             throw new StorageRefusedException(
                 $"{files.Description}: the identity file has format {version}, and this program supports format {Version}: "
-                + (version > Version ? "use the newer program" : "use the older build that wrote the folder, or an empty folder"));
+                + (version > Version ? "use the newer program" : "use the build that wrote the folder, or an empty folder"));
         }
 
         var cluster = new ClusterId(BinaryPrimitives.ReadUInt128LittleEndian(bytes[12..]));

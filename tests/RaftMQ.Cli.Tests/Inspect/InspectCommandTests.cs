@@ -150,7 +150,7 @@ public sealed class InspectCommandTests : IDisposable
 
     [Theory]
     [InlineData(1, "use the newer program")]
-    [InlineData(-1, "use the older build that wrote the folder, or an empty folder")]
+    [InlineData(-1, "use the build that wrote the folder, or an empty folder")]
     public async Task A_folder_of_another_format_is_refused_with_code_3(int newerBy, string advice)
     {
         _folder.ChangeFormat("identity", newerBy);

@@ -82,7 +82,8 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         (await api.RunAsync("read", "log", "--from", "1h", "--follow", "--max", "1")).Output.ShouldBe("m7\n");
 
         api.Requests.Select(request => JsonElement.Parse(request[Read.Length..]))
-            .Select(body => $"{body.GetProperty("from")} {body.GetProperty("waitMs")}").ShouldBe(["1h 0", "7@3 5000", "7@3 5000"]);
+            .Select(body => $"{body.GetProperty("from")} {body.GetProperty("waitMs")}")
+            .ShouldBe(["1h 0", "7@3 5000", "7@3 5000"]);
     }
 
     [Fact]

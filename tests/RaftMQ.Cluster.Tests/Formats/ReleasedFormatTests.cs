@@ -138,7 +138,8 @@ public sealed class ReleasedFormatTests : IDisposable
         Values(await PeekAsync("groups", "held"), "body").ShouldBe("a1");
         (await ReceiveAsync("groups")).ShouldBe("b1");
         using JsonContent accept = JsonContent.Create(new { outcome = "accept", receipts = new[] { receipt } });
-        NodeResponse settled = await _cluster[1].SendAsync(HttpMethod.Post, $"/v1/queues/groups/settle?vhost={_host}", accept, null);
+        NodeResponse settled =
+            await _cluster[1].SendAsync(HttpMethod.Post, $"/v1/queues/groups/settle?vhost={_host}", accept, null);
         ((int)settled.Status, await ReceiveAsync("groups")).ShouldBe(_isRestored ? (409, "") : (200, "a2"));
     }
 

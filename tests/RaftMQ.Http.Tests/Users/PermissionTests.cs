@@ -66,7 +66,8 @@ public sealed class PermissionTests : IAsyncLifetime
             forged[place]--;
 
             // The first four bytes name the cluster.
-            (await AcceptAsync("shop.orders", forged)).ShouldAllBe(reason => reason == (place < 4 ? "stale-receipt" : "bad-receipt"));
+            string expected = place < 4 ? "stale-receipt" : "bad-receipt";
+            (await AcceptAsync("shop.orders", forged)).ShouldBe([expected, expected]);
         }
 
         _node.Http.Node.State.ShouldBe(before);
@@ -90,7 +91,8 @@ public sealed class PermissionTests : IAsyncLifetime
     [InlineData("other", "?search=r", 403)]
     [InlineData("other", "?search=nothing", 403)]
     [InlineData("other", "/3.0.1", 403)]
-    public async Task Only_its_user_and_administrators_see_the_messages_of_an_exclusive_queue(string user, string query, int status)
+    public async Task Only_its_user_and_administrators_see_the_messages_of_an_exclusive_queue(
+        string user, string query, int status)
     {
         await _node.AddUserAsync("other", "operator");
         await _node.PermitAsync("other", ".*", ".*", ".*");

@@ -1,7 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Disk;
 using RaftMQ.Replica.Requests;
 

@@ -54,7 +54,7 @@ internal sealed class ObservedLeader(Term term, long tick, int memoryTicks)
             membership, voter => voter == self || (_heardAtTick.TryGetValue(voter, out long at) && now - at <= withinTicks));
     }
 
-    /// <summary>Whether log time has advanced exactly as far as the monotonic clock since the first command of the term.</summary>
+    /// <summary>Whether log time has advanced exactly as far as the monotonic clock since the first command.</summary>
     /// <param name="monotonicMs">The last reading of the leader's monotonic clock.</param>
     public bool IsInTime(long stampMs, long monotonicMs)
     {
