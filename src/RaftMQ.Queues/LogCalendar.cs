@@ -4,7 +4,7 @@ using RaftMQ.Queues.Entries;
 namespace RaftMQ.Queues;
 
 /// <summary>
-/// Converts between log time and dates (docs/decisions/0057). Log time measures durations, and ignores changes of the wall
+/// Converts between log time and dates (docs/decisions/0056). Log time measures durations, and ignores changes of the wall
 /// clocks. The calendar records these changes instead. Dates are milliseconds since 1970. Immutable.
 /// </summary>
 public sealed class LogCalendar
@@ -24,6 +24,9 @@ public sealed class LogCalendar
     /// <summary>The calendar of a new cluster, in which log time equals the date.</summary>
     public static LogCalendar Initial { get; } = new([default]);
 
+    /// <summary>By how many milliseconds the last step has changed the date; negative if the clocks were set back.</summary>
+    public long LastChangeMs => _steps is [.., var before, var last] ? last.OffsetMs - before.OffsetMs : 0;
+
     /// <summary>The date at a log time, from 0 to <see cref="Message.MaxTimeMs"/>.</summary>
     public long DateOf(long logTimeMs)
     {
@@ -37,21 +40,20 @@ public sealed class LogCalendar
     }
 
     /// <summary>
-    /// The log time of a date. If the clocks have shown the date twice, the later time counts. If they have skipped the date, the
-    /// time of that jump counts.
+    /// The log time of a date. If the clocks have shown the date twice, the earlier time counts, so that a reader misses nothing.
+    /// If they have skipped the date, the time of that jump counts.
     /// </summary>
     public long LogTimeOf(long dateMs)
     {
         long? jumpMs = null;
-        long endMs = long.MaxValue;
-        for (int step = _steps.Length - 1; step >= 0; endMs = _steps[step--].FromMs)
+        for (int step = 0; step < _steps.Length; step++)
         {
             long timeMs = Math.Min(dateMs, Message.MaxTimeMs) - _steps[step].OffsetMs;
-            if (timeMs >= endMs)
+            if (timeMs < _steps[step].FromMs)
             {
-                jumpMs ??= endMs;
+                jumpMs ??= _steps[step].FromMs;
             }
-            else if (timeMs >= _steps[step].FromMs)
+            else if (step == _steps.Length - 1 || timeMs < _steps[step + 1].FromMs)
             {
                 return timeMs;
             }

@@ -6,7 +6,7 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica;
 
 /// <summary>
-/// The only place that reads wall clocks for the queues (docs/decisions/0057). Followers copy the log time of the leader, so it
+/// The only place that reads wall clocks for the queues (docs/decisions/0056). Followers copy the log time of the leader, so it
 /// passes from one leader to the next without any wall clock. The leader needs the wall clocks for two things: to measure an
 /// outage of the whole cluster, and to keep the <see cref="LogCalendar"/> right. Both need a majority of the clocks.
 /// </summary>
@@ -14,9 +14,6 @@ internal sealed class ClockSync(ReplicaContext context)
 {
     /// <summary>The maximum age of a report whose clock readings are still used.</summary>
     private const int FreshMs = 5_000;
-
-    /// <summary>If a tick is this late, the process was paused, and no client could connect.</summary>
-    private const int PauseMs = 1_000;
 
     private const ulong LatestMs = Message.MaxTimeMs;
 
@@ -58,10 +55,10 @@ internal sealed class ClockSync(ReplicaContext context)
         }
     }
 
-    /// <param name="tickMs">The intended time between two ticks.</param>
-    public void OnTick(int tickMs)
+    public void OnTick()
     {
-        ServingSinceMs = context.NowMs - _tickedMs > tickMs + PauseMs ? NowMs : ServingSinceMs;
+        // A process that was paused for this long has lost its clients, as in an outage.
+        ServingSinceMs = context.NowMs - _tickedMs >= context.Options.CutOffMilliseconds ? NowMs : ServingSinceMs;
         _tickedMs = context.NowMs;
         long? offsetMs = context.MayPropose ? AgreedDateMs() - NowMs : null;
 
@@ -90,8 +87,12 @@ internal sealed class ClockSync(ReplicaContext context)
         }
         else if (Quorum.IsMajority(context.Core.Membership!, server => WallClockOf(server) is not null))
         {
-            long outageMs = Math.Max(0, DateOfMajorityMs() - context.Machine.Calendar.DateOf(NowMs));
-            context.Clock.Set(NowMs + outageMs);
+            long outageMs = DateOfMajorityMs() - context.Machine.Calendar.DateOf(NowMs);
+
+            // If the outage is about as long as the clocks were last set back, they were probably wrong and are corrected now.
+            long setBackMs = -context.Machine.Calendar.LastChangeMs;
+            bool isCorrection = outageMs >= setBackMs - LogCalendar.ToleranceMs && outageMs < 2 * setBackMs;
+            context.Clock.Set(NowMs + Math.Max(0, isCorrection ? outageMs - setBackMs : outageMs));
         }
     }
 

@@ -4,7 +4,7 @@ namespace RaftMQ.Replica;
 
 /// <summary>
 /// Log time on one node. It is a stopwatch: it advances with the monotonic clock, and ignores the wall clock
-/// (docs/decisions/0057). <see cref="ClockSync"/> sets it. It stops at the latest time that the queues can store.
+/// (docs/decisions/0056). <see cref="ClockSync"/> sets it. It stops at the latest time that the queues can store.
 /// </summary>
 internal sealed class LogClock
 {

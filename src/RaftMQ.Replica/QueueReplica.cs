@@ -456,7 +456,7 @@ public sealed class QueueReplica
         _persister.OnTick();
         _requests.OnTick();
         _sender.OnTick();
-        _clocks.OnTick(TickMs);
+        _clocks.OnTick();
         _timer.OnTick();
         _lostRuns.OnTick();
         _cutOff.OnTick(_lostRuns.Contacts.LedMs);

@@ -21,8 +21,9 @@ public enum BootstrapPolicy
 /// <summary>The settings of a replica. Times are in milliseconds of the owner's monotonic clock.</summary>
 public sealed record ReplicaOptions
 {
-    /// <summary>The default settings. The owner still has to set the three required values for each start.</summary>
-    public static ReplicaOptions Default { get; } = new() { Members = [], Seed = 0, FreshCluster = ClusterId.None };
+    /// <summary>The default settings. The owner still has to set the four required values for each start.</summary>
+    public static ReplicaOptions Default { get; } =
+        new() { Members = [], Seed = 0, FreshCluster = ClusterId.None, FreshSecret = default };
 
     /// <summary>The configured members, including this node. Their incarnations are 0.</summary>
     public required IReadOnlyList<Member> Members { get; init; }
@@ -37,7 +38,7 @@ public sealed record ReplicaOptions
     public required ClusterId FreshCluster { get; init; }
 
     /// <summary>A random secret for the cluster, used if this node creates one.</summary>
-    public ClusterSecret FreshSecret { get; init; }
+    public required ClusterSecret FreshSecret { get; init; }
 
     /// <summary>The initial limits of a new cluster.</summary>
     public EngineLimits Limits { get; init; } = new();
@@ -87,7 +88,7 @@ public sealed record ReplicaOptions
     /// </summary>
     public int LostNodeMilliseconds { get; init; } = 10_000;
 
-    /// <summary>How long a change of the wall clocks must last before dates follow it (docs/decisions/0057).</summary>
+    /// <summary>How long a change of the wall clocks must last before dates follow it (docs/decisions/0056).</summary>
     public int ClockStepMilliseconds { get; init; } = 20_000;
 
     /// <summary>

@@ -14,9 +14,9 @@ public sealed class LogCalendarTests
     [InlineData(99_000, 99_000)]
     [InlineData(105_000, 100_000)]
     [InlineData(150_000, 140_000)]
-    [InlineData(195_000, 215_000)]
+    [InlineData(195_000, 185_000)]
     [InlineData(500_000, 520_000)]
-    public void A_skipped_date_finds_the_jump_and_a_repeated_date_finds_the_later_time(long dateMs, long logTimeMs)
+    public void A_skipped_date_finds_the_jump_and_a_repeated_date_finds_the_earlier_time(long dateMs, long logTimeMs)
     {
         Step(fromMs: 100_000, offsetMs: 10_000);
         Step(fromMs: 200_000, offsetMs: -20_000);

@@ -5,7 +5,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
 
-/// <summary>Durations, dates and the absence of clients, while clocks jump and nodes restart (docs/decisions/0057).</summary>
+/// <summary>Durations, dates and the absence of clients, while clocks jump and nodes restart (docs/decisions/0056).</summary>
 public sealed class ClockSyncTests
 {
     private const long HourMs = 3_600_000;
@@ -136,6 +136,21 @@ public sealed class ClockSyncTests
 
         (DateMs - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
         Leader.Machine.Calendar.DateOf(began).ShouldBe(beganDate);
+    }
+
+    [Fact]
+    public void A_clock_that_was_behind_and_is_corrected_during_a_restart_ends_nothing_early()
+    {
+        Start(nodes: 1);
+        SetClocks(-YearMs);
+        Pass(30);
+
+        SetClocks(0);
+        Restart(downSeconds: 5);
+        Pass(30);
+
+        (Leader.Now.Milliseconds - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
+        (DateMs - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
     }
 
     [Theory]

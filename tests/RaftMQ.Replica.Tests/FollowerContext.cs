@@ -49,7 +49,7 @@ internal sealed class FollowerContext : IReplicaPorts
                 Configurations = [entry],
             });
         Replica = new ReplicaContext(
-            new ReplicaOptions { Members = Members, Seed = 7, FreshCluster = cluster },
+            new ReplicaOptions { Members = Members, Seed = 7, FreshCluster = cluster, FreshSecret = default },
             new ServerIdentity(cluster, Self), core, new QueueEngine(), this);
     }
 

@@ -46,7 +46,8 @@ internal sealed class SingleNode : IReplicaPorts
         Apply(RunEntries.Open);
     }
 
-    public static ReplicaOptions Options { get; } = new() { Members = [_member], Seed = 1, FreshCluster = _cluster };
+    public static ReplicaOptions Options { get; } =
+        new() { Members = [_member], Seed = 1, FreshCluster = _cluster, FreshSecret = default };
 
     public ReplicaContext Context { get; }
 

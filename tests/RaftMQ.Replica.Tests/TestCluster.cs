@@ -32,6 +32,7 @@ internal sealed class TestCluster
                 Members = members,
                 Seed = 0,
                 FreshCluster = ClusterId.None,
+                FreshSecret = default,
                 IdleAfterMilliseconds = null,
                 MaxBatchBytes = TestNode.WalOptions.MaxPayloadBytes,
             };

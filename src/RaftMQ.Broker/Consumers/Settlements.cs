@@ -27,7 +27,7 @@ public sealed class Settlements
 
     private readonly BrokerSession _session;
     private readonly Lock _gate = new();
-    private readonly Dictionary<uint, Group> _byQueue = [];
+    private readonly Dictionary<uint, Group> _byQueue = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>The number of acknowledgements that may still linger, and the task of the last of them.</summary>
     private (int Count, Task Done) _lingering = (0, Task.CompletedTask);

@@ -109,7 +109,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
         Samples before = began.CountedSince == _samples.CountedSince ? _samples : new() { CountedSince = began.CountedSince };
         Samples next = before.Next(clock, Figures.Of(clients));
         var series = new Dictionary<Subject, Point[]>(before.Series.Count);
-        var depths = new Dictionary<uint, Depth>();
+        var depths = new Dictionary<uint, Depth>(KeyedHash.ComparerOf<uint>());
 
         // Not disposed: after a timeout, the replica's thread may still use the enumerator.
         IEnumerator<QueueStatistics[]> chunks = began.Queues.Chunk(QueuesPerRead).GetEnumerator();

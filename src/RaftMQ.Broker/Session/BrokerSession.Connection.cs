@@ -49,7 +49,8 @@ public sealed partial class BrokerSession
         VirtualHost = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } host ? host
             : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
         await Caller.RequireVirtualHostAsync(host.Id, Aborted);
-        (Id, _consumerIds, _deadLetters) = (_broker.SessionIds.Reserve(), [], new LeavingDeadLetters(Node));
+        (Id, _deadLetters) = (_broker.SessionIds.Reserve(), new LeavingDeadLetters(Node));
+        _consumerIds = new HashSet<uint>(KeyedHash.ComparerOf<uint>());
         _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
         _loginWatch = new Timer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }

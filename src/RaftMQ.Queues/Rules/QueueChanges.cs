@@ -151,7 +151,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         foreach (Queue queue in state.Queues.InOrder)
         {
             // 16 messages for each possible entry: 1.6 million a second. The result is below 2⁵³, so JSON represents it exactly.
-            ulong next = Math.Max(16 * state.LastIndex, queue.NextSequence + uint.MaxValue);
+            ulong next = Math.Max(16 * state.LastIndex, queue.NextSequence + 1);
             queue.Gaps = queue.IsStream ? queue.Gaps.With((long)queue.NextSequence - 1, (long)next - 1) : queue.Gaps;
             queue.NextSequence = next;
             state.Queues.Reindex(queue);

@@ -14,7 +14,7 @@ namespace RaftMQ.Replica.Disk;
 
 /// <summary>
 /// Creates the data folder of a new one-node cluster from a backup. The new cluster has its own id, so that members of the old
-/// cluster cannot join it. It also repeats no receipt, message id or offset of the old cluster (docs/decisions/0058). The
+/// cluster cannot join it. It also repeats no receipt, message id or offset of the old cluster (docs/decisions/0057). The
 /// identity file is written last, and no node starts with the folder until that file exists.
 /// </summary>
 public static class BackupRestore
@@ -69,7 +69,7 @@ public static class BackupRestore
         var secret = new ClusterSecret(new UInt128(drawId(), drawId()));
         using var sink = new SnapshotSink(files, options, drawId, metadata => metadata with
         {
-            Last = metadata.Last with { Index = UnusedIndex(metadata.Last.Index, dateMs) },
+            Last = metadata.Last with { Index = UnusedIndex(metadata.Last.Index, dateMs, drawId()) },
             Configurations = [FirstEntryOf(metadata, identity, secret, member, understands)],
         });
         foreach (ReadOnlyMemory<byte> piece in pieces)
@@ -93,8 +93,13 @@ public static class BackupRestore
     /// A log index that neither the old cluster nor an earlier restore has reached. The id of a message contains the index of its
     /// entry, and consumers may remember ids to detect duplicates.
     /// </summary>
-    private static LogIndex UnusedIndex(LogIndex last, long dateMs) =>
-        new(Math.Max(last.Value + uint.MaxValue, (ulong)Math.Clamp((dateMs - EpochMs) * EntriesPerMs, 0, MaxIndexOfDate)));
+    private static LogIndex UnusedIndex(LogIndex last, long dateMs, ulong random)
+    {
+        ulong ofDate = (ulong)Math.Clamp((dateMs - EpochMs) * EntriesPerMs, 0, MaxIndexOfDate);
+
+        // If this clock or the clock of an earlier restore is wrong, skip 2³⁶ to 2³⁷ indexes instead.
+        return new LogIndex(ofDate > last.Value ? ofDate : last.Value + (1UL << 36) + (random % (1UL << 36)));
+    }
 
     /// <summary>
     /// Creates the first entry of the new cluster. It has the settings and the version of the old cluster, and one member.

@@ -18,8 +18,8 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     /// </summary>
     private const int ReportsBeforeExpiry = 5;
 
-    private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = [];
-    private readonly Dictionary<uint, long> _nextReportMs = [];
+    private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = new(KeyedHash.ComparerOf<uint>());
+    private readonly Dictionary<uint, long> _nextReportMs = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>Whether any receive request waits.</summary>
     public bool Any => _byQueue.Count > 0;

@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
 {
-    private readonly Dictionary<uint, LinkedList<PendingAppend>> _byStream = [];
+    private readonly Dictionary<uint, LinkedList<PendingAppend>> _byStream = new(KeyedHash.ComparerOf<uint>());
 
     public bool Any => _byStream.Count > 0;
 

@@ -6,7 +6,7 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests.Disk;
 
-/// <summary>A restored cluster repeats no name that a client may have kept (docs/decisions/0058).</summary>
+/// <summary>A restored cluster repeats no name that a client may have kept (docs/decisions/0057).</summary>
 public sealed class BackupRestoreTests
 {
     private const long DateMs = 1_800_000_000_000;
@@ -29,10 +29,18 @@ public sealed class BackupRestoreTests
         UseCluster().Intersect(lost).ShouldBeEmpty();
     }
 
-    [Fact]
-    public void Two_restores_of_one_backup_have_different_names_and_the_later_one_has_higher_offsets()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Two_restores_of_one_backup_have_different_names_and_the_later_one_has_higher_offsets(bool wasRestored)
     {
         ReadOnlyMemory<byte>[] backup = BackUp();
+        if (wasRestored)
+        {
+            Restore(backup, DateMs - 1_000);
+            backup = ReadFolder();
+        }
+
         Restore(backup, DateMs);
         (string[] first, long end) = (UseCluster(), Events.NextOffset);
 
@@ -51,6 +59,11 @@ public sealed class BackupRestoreTests
         _cluster.Do(1, Ask.Create("jobs"));
         _cluster.Do(1, QueueRequest.Of(new DeclareQueue(QueueName.Of("events"), EffectiveSettings.DefaultsOf(QueueType.Stream))));
         _cluster.Do(1, Ask.Publish("events", "saved"u8));
+        return ReadFolder();
+    }
+
+    private ReadOnlyMemory<byte>[] ReadFolder()
+    {
         Node.Kill();
         using ReplicaFolder folder = ReplicaFolder.Open(Node.Disk, new NodeId(1), TestNode.WalOptions, _cluster.DrawId, null);
         return [.. MinorityRecovery.Read(folder, null)!.Pieces];

@@ -119,6 +119,7 @@ public sealed class BootstrapTests
                 Members = [TestCluster.MemberOf(1), TestCluster.MemberOf(2), TestCluster.MemberOf(3)],
                 Seed = 1,
                 FreshCluster = _fresh,
+                FreshSecret = default,
             };
             var log = new RecoveredLog();
             var core = new RaftCore(new RaftOptions { Self = identity.Server, Seed = 1 }, log);

@@ -330,6 +330,7 @@ public sealed class RepairTests
             Members = members,
             Seed = 0,
             FreshCluster = ClusterId.None,
+            FreshSecret = default,
             Bootstrap = policy,
         };
         return DamagedFolder.SetAside(files, new NodeId(id), options, TestNode.WalOptions, "a byte is wrong");

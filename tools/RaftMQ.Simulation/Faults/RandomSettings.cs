@@ -36,6 +36,7 @@ internal sealed class RandomSettings
             Members = members,
             Seed = 0,
             FreshCluster = ClusterId.None,
+            FreshSecret = default,
             Limits = limits,
             Raft = raft with
             {

@@ -54,6 +54,7 @@ internal sealed class Plan
             Members = [.. Enumerable.Range(1, initialNodes).Select(MemberOf)],
             Seed = 0,
             FreshCluster = ClusterId.None,
+            FreshSecret = default,
             IdleAfterMilliseconds = null,
             MaxBatchBytes = Wal.MaxPayloadBytes,
         });

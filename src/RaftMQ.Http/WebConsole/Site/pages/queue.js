@@ -54,10 +54,10 @@ export function QueuePage() {
 
 const MAX_READERS = 100;
 
-function Stream({ firstOffset, nextOffset, offsets }) {
-    const missed = offset => offset < firstOffset && html` <${Badge} tone="warning">${number(firstOffset - offset)} missed<//>`;
+function Stream({ ready, firstOffset, nextOffset, offsets }) {
+    const missed = lag => lag > ready && html` <${Badge} tone="warning">${number(lag - ready)} missed<//>`;
     const columns = [
-        { title: 'Reader', cell: ({ reader, offset }) => html`${reader}${missed(offset)}` },
+        { title: 'Reader', cell: ({ reader, lag }) => html`${reader}${missed(lag)}` },
         { title: 'Offset', isNumber: true, cell: ({ offset }) => number(offset) },
         { title: 'Lag', isNumber: true, cell: ({ lag }) => html`<${Count} value=${lag} />` },
     ];
