@@ -47,7 +47,7 @@ public sealed partial class ApiClient
         string part = channel is null ? "" : $"/channels/{channel}";
         string query = reason is null ? "" : $"?reason={Uri.EscapeDataString(reason)}";
 
-        // A request that names the connection by its session is not retried: after a restart of the node, the same session may
+        // A request that names the connection by its session is not retried: only the id of a connection is certain never to
         // identify another connection.
         bool isSession = id.Count('-') == 1;
         return SendAsync<EmptyResponse>(

@@ -2,7 +2,7 @@ namespace RaftMQ.Contracts;
 
 /// <summary>An AMQP connection.</summary>
 /// <param name="Id">The id for closing the connection.</param>
-/// <param name="Session">The session id, which the list of consumers refers to. A restarted node reuses session ids.</param>
+/// <param name="Session">The session id, which the list of consumers refers to.</param>
 /// <param name="Node">The node that the client is connected to.</param>
 /// <param name="Name">The name of the connection: the addresses of the client and the node.</param>
 /// <param name="ClientName">The name that the client has given the connection.</param>

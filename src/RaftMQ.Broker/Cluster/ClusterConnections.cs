@@ -103,7 +103,7 @@ internal sealed class NodeConnections(IQueueService queues, ClientDirectory clie
     }
 
     /// <summary>
-    /// The id of a connection. It includes the time of connecting, because session ids start at 1 again after a restart.
+    /// The id of a connection. It includes the time of connecting, because the session ids of a busy node wrap around.
     /// </summary>
     private string IdOf(IListedClient client) => $"{SessionOf(client)}-{client.ConnectedAt.ToUnixTimeMilliseconds()}";
 

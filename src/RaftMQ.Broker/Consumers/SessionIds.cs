@@ -13,8 +13,11 @@ internal sealed class SessionIds
     private readonly Lock _gate = new();
     private readonly HashSet<uint> _reserved = new(KeyedHash.ComparerOf<uint>());
 
-    /// <summary>The id that was reserved last. Only tests set it.</summary>
-    public uint Last { get; set; }
+    /// <summary>
+    /// The id that was reserved last. Only tests set it. It starts at a random value, because operators close connections by
+    /// their session ids, and an id from before a restart must not name another connection.
+    /// </summary>
+    public uint Last { get; set; } = (uint)Random.Shared.Next();
 
     /// <summary>Reserves a free id until <see cref="Release"/>. The id is never 0.</summary>
     public uint Reserve()
