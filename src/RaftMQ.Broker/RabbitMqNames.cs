@@ -1,6 +1,6 @@
 namespace RaftMQ.Broker;
 
-/// <summary>How a node presents itself to the tools of RabbitMQ, in the management API and in metrics.</summary>
+/// <summary>How a node presents itself to the clients and tools of RabbitMQ: in AMQP, the management API and metrics.</summary>
 public static class RabbitMqNames
 {
     /// <summary>The version of RabbitMQ whose API a node imitates. Clients choose their features by the version.</summary>

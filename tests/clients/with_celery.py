@@ -65,6 +65,13 @@ def check_groups():
     assert places == [4, 0, 5, 1, 6, 2, 7, 3], places
 
 
+def check_countdowns_above_the_prefetch():
+    """The worker has a prefetch of 16, and raises it for each countdown task that it holds."""
+    for number in range(40):
+        double.apply_async((number,), countdown=3600, ignore_result=True)
+    assert double.delay(21).get(timeout=20) == 42
+
+
 def main():
     check_groups()
     before = [double.delay(number) for number in range(50)]
@@ -77,6 +84,7 @@ def main():
     assert double.apply_async((21,), countdown=1).get(timeout=20) == 42
     assert time.monotonic() - begun >= 1, "the task began too early"
     assert chord(double.s(number) for number in range(10))(total.s()).get(timeout=20) == 90
+    check_countdowns_above_the_prefetch()
     print("celery: all tasks are done")
 
 

@@ -98,7 +98,7 @@ internal sealed class AmqpChannel
     public void SendSettlements()
     {
         // Acknowledgements linger only while half of the prefetch is free. Otherwise they could delay a delivery.
-        int prefetch = _consumers.PrefetchOfEach is > 0 and var count ? count : AmqpConsumer.Window;
+        int prefetch = _consumers.LowestPrefetch ?? AmqpConsumer.Window;
         Settlements.Send(maxLingering: (prefetch / 2) - Unsettled.Count);
         Prefetch?.Resume();
         GrantWithheldPrefetch();

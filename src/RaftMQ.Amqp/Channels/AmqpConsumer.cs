@@ -21,7 +21,7 @@ internal sealed class AmqpConsumer : IConsumer
     /// The fixed memory of a consumer: this object, its subscription, the object headers of its names, and its entries in the
     /// tables of the node.
     /// </summary>
-    private const int ObjectBytes = 400;
+    private const int ObjectBytes = 416;
 
     private volatile bool _isMetered;
     private int _sentSinceGrant;
@@ -52,6 +52,15 @@ internal sealed class AmqpConsumer : IConsumer
     /// <summary>The arguments of <c>basic.consume</c>, for the list of consumers.</summary>
     public required FieldTable Arguments { get; init; }
 
+    /// <summary>The consumer's own prefetch count; 0 for none.</summary>
+    public required int PrefetchCount { get; set; }
+
+    /// <summary>Whether the channel's <see cref="SharedPrefetch"/> applies to the consumer.</summary>
+    public bool SharesPrefetch { get; set; } = true;
+
+    /// <summary>The prefetch of the subscription.</summary>
+    public Prefetch Prefetch { get; private set; }
+
     /// <summary>Whether the cluster has added the consumer.</summary>
     public bool IsSubscribed { get; private set; }
 
@@ -70,14 +79,18 @@ internal sealed class AmqpConsumer : IConsumer
     public bool IsCancelled { get; private set; }
 
     /// <summary>
-    /// Converts the client's prefetch count into the prefetch of the subscription. With the count 0, only the speed of the socket
-    /// limits the deliveries.
+    /// Sets <see cref="Prefetch"/> to the lower of the consumer's own count and the shared count. Without both, only the speed of
+    /// the socket limits the deliveries.
     /// </summary>
-    public Prefetch UsePrefetchCount(int count)
+    /// <returns>Whether the prefetch has changed.</returns>
+    public bool UpdatePrefetch()
     {
+        int own = NeedsNoAck ? 0 : PrefetchCount;
+        int shared = SharesPrefetch ? Channel.Prefetch?.Limit ?? 0 : 0;
+        int count = own == 0 || shared == 0 ? own + shared : Math.Min(own, shared);
         _isMetered = count == 0 && !NeedsNoAck;
-        count = NeedsNoAck ? Channel.Prefetch?.Limit ?? 0 : count;
-        return new Prefetch(count == 0 ? Window : count, _isMetered);
+        (Prefetch before, Prefetch) = (Prefetch, new Prefetch(count == 0 ? Window : count, _isMetered));
+        return Prefetch != before;
     }
 
     /// <summary>Called when a message of this consumer leaves the outbox. Only the outbox's loop calls this method.</summary>
@@ -130,7 +143,7 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        Channel.Unsettled.Add(delivery.Queue, Subscription.ReceiptOf(delivery), isRemembered: !NeedsNoAck);
+        Channel.Unsettled.Add(delivery.Queue, Subscription.ReceiptOf(delivery), isRemembered: !NeedsNoAck, SharesPrefetch);
 }
 
 /// <summary>

@@ -24,18 +24,12 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     /// to read it.
     /// </summary>
     private readonly Dictionary<string, AmqpConsumer> _consumers = [];
-    private int _prefetch;
 
-    /// <summary>The prefetch count that the client has set for each consumer; 0 for none.</summary>
-    public int Prefetch => _prefetch;
+    /// <summary>The prefetch count that the client has set for each new consumer; 0 for none.</summary>
+    public int Prefetch { get; private set; }
 
-    /// <summary>The prefetch count of each consumer: the lower of the limits that are set, or 0.</summary>
-    public int PrefetchOfEach => (_prefetch, channel.Prefetch?.Limit ?? 0) switch
-    {
-        (0, int shared) => shared,
-        (int own, 0) => own,
-        (int own, int shared) => Math.Min(own, shared),
-    };
+    /// <summary>No consumer of the channel has a lower prefetch than this count. Null if there was no consumer.</summary>
+    public int? LowestPrefetch { get; private set; }
 
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
@@ -63,8 +57,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         where consumer.Subscription.Id >= fromId
         orderby consumer.Subscription.Id
         select new ConsumerDetails(
-            consumer.Subscription.Id, consumer.Tag, $"{consumer.Queue}", consumer.NeedsNoAck, consumer.IsExclusive, _prefetch,
-            Listed(consumer.Arguments).Encoded);
+            consumer.Subscription.Id, consumer.Tag, $"{consumer.Queue}", consumer.NeedsNoAck, consumer.IsExclusive,
+            consumer.PrefetchCount, Listed(consumer.Arguments).Encoded);
 
     /// <inheritdoc cref="Subscription.StopDeliveriesAsync"/>
     public Task StopDeliveriesAsync() =>
@@ -85,8 +79,8 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     }
 
     /// <summary>
-    /// Handles <c>basic.qos</c>. The new count also applies to running consumers, so a client may change its prefetch at any
-    /// time.
+    /// Handles <c>basic.qos</c>. As in RabbitMQ, a running consumer keeps its own prefetch count, and a global count also limits
+    /// the running consumers of classic queues.
     /// </summary>
     private async ValueTask SetPrefetchAsync(ReadOnlyMemory<byte> payload)
     {
@@ -100,26 +94,57 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         bool isGlobal = (reader.Octet() & 1) != 0;
         if (isGlobal)
         {
-            (channel.Prefetch ??= new SharedPrefetch(channel)).Limit = count;
+            await SetSharedPrefetchAsync(count);
         }
         else
         {
-            _prefetch = count;
+            Prefetch = count;
             channel.Prefetch?.Limit = 0;
         }
 
+        LowestPrefetch = null;
         foreach (AmqpConsumer consumer in _consumers.Values)
         {
-            await consumer.Subscription.SetPrefetchAsync(consumer.UsePrefetchCount(PrefetchOfEach));
+            if (!isGlobal && channel.Connection.WantsPrefetchUpdates)
+            {
+                consumer.PrefetchCount = count;
+            }
+
+            if (UpdatePrefetch(consumer))
+            {
+                await consumer.Subscription.SetPrefetchAsync(consumer.Prefetch);
+            }
         }
 
         channel.Reply(AmqpMethod.BasicQosOk);
     }
 
+    private async ValueTask SetSharedPrefetchAsync(int count)
+    {
+        if (count > 0 && channel.Prefetch is not { Limit: > 0 })
+        {
+            foreach (AmqpConsumer consumer in _consumers.Values)
+            {
+                QueueInfo? queue = await channel.Session.FindQueueAsync(consumer.Queue);
+                consumer.SharesPrefetch = queue?.Settings is not ({ Type: QueueType.Quorum } or { IsStream: true });
+            }
+        }
+
+        (channel.Prefetch ??= new SharedPrefetch(channel)).Limit = count;
+    }
+
+    /// <inheritdoc cref="AmqpConsumer.UpdatePrefetch"/>
+    private bool UpdatePrefetch(AmqpConsumer consumer)
+    {
+        bool hasChanged = consumer.UpdatePrefetch();
+        LowestPrefetch = Math.Min(LowestPrefetch ?? int.MaxValue, consumer.Prefetch.Messages);
+        return hasChanged;
+    }
+
     private async ValueTask ConsumeAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName queue, string ownTag, byte flags, long? priority, FieldTable arguments) = ReadConsume(payload);
-        string tag = ownTag.Length > 0 ? ownTag : $"amq.ctag-{channel.Session.NextId()}";
+        string tag = ownTag.Length > 0 ? ownTag : QueueMethods.RandomName("amq.ctag-");
         if (queue.ToString() == DirectReplies.QueueName)
         {
             BeginReplies(tag, flags);
@@ -155,6 +180,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             NoWait = (flags & NoWait) != 0,
             IsExclusive = (flags & Exclusive) != 0,
             Arguments = arguments,
+            PrefetchCount = Prefetch,
         };
         await SubscribeAsync(consumer, priority.Value, stream);
     }
@@ -184,9 +210,9 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Memory.Add(consumer.Bytes);
         try
         {
-            Prefetch prefetch = consumer.UsePrefetchCount(PrefetchOfEach);
+            UpdatePrefetch(consumer);
             await consumer.Subscription.StartAsync(
-                consumer.Queue, prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
+                consumer.Queue, consumer.Prefetch, priority, consumer.IsExclusive, consumer.NeedsNoAck, stream);
             channel.Memory.Add(consumer.Subscription.StreamBytes);
         }
         catch (ProblemException refused)
@@ -321,7 +347,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
     private ulong NextGetTag(uint queue, Receipt receipt, bool needsNoAck)
     {
-        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isGet: true);
+        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isShared: false);
         if (channel.HasEnded && !needsNoAck)
         {
             channel.Settlements.Add(queue, SettleOutcome.Release, receipt);

@@ -26,6 +26,12 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
 
     private BrokerSession Session => Connection.Session;
 
+    /// <summary>
+    /// Returns a name for a queue or a consumer. Clients keep such names across restarts of the node, so a counter would repeat.
+    /// </summary>
+    public static string RandomName(string prefix) =>
+        prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(RandomBytes));
+
     public ValueTask HandleAsync(AmqpMethod method, ReadOnlyMemory<byte> payload) => method switch
     {
         AmqpMethod.QueueDeclare => DeclareAsync(payload),
@@ -112,9 +118,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         await Connection.ExecuteAsync(declared, $"queue '{name}'");
     }
 
-    private QueueName NewName() => new(
-        (byte[])[.. "amq.gen-"u8, .. Base64Url.EncodeToUtf8(RandomNumberGenerator.GetBytes(RandomBytes))],
-        Session.VirtualHost.Id);
+    private QueueName NewName() => QueueName.Of(RandomName("amq.gen-"), Session.VirtualHost.Id);
 
     private async ValueTask BindAsync(ReadOnlyMemory<byte> payload, bool removes)
     {

@@ -31,7 +31,8 @@ internal sealed class SharedPrefetch(AmqpChannel channel)
         lock (_gate)
         {
             bool hasBegun = false;
-            if (_resumed.Remove(message) || (_waiting.Count + _resumed.Count == 0 && HasSpace))
+            if (_resumed.Remove(message) || !message.Consumer.SharesPrefetch
+                || (_waiting.Count + _resumed.Count == 0 && HasSpace))
             {
                 hasBegun = message.WriteHead(frames);
             }

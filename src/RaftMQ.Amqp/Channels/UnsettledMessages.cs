@@ -25,7 +25,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, UnsettledMessage> _byTag = new(KeyedHash.ComparerOf<ulong>());
     private ulong _last;
-    private int _gets;
+    private int _shared;
     private int _uncommitted;
     private int _countedCapacity;
 
@@ -53,7 +53,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         {
             lock (_gate)
             {
-                return _byTag.Count - _gets + _uncommitted;
+                return _shared + _uncommitted;
             }
         }
     }
@@ -70,16 +70,16 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
 
     /// <summary>Gives a message the next tag.</summary>
     /// <param name="isRemembered">Whether the client will settle the message.</param>
-    /// <param name="isGet">Whether the message is the reply to <c>basic.get</c>.</param>
-    public ulong Add(uint queue, Receipt receipt, bool isRemembered, bool isGet = false)
+    /// <param name="isShared">Whether the message counts for the shared prefetch.</param>
+    public ulong Add(uint queue, Receipt receipt, bool isRemembered, bool isShared = false)
     {
         lock (_gate)
         {
             _last++;
             if (isRemembered)
             {
-                _byTag.Add(_last, new UnsettledMessage(_last, queue, isGet, receipt, Environment.TickCount64));
-                _gets += isGet ? 1 : 0;
+                _byTag.Add(_last, new UnsettledMessage(_last, queue, isShared, receipt, Environment.TickCount64));
+                _shared += isShared ? 1 : 0;
                 CountCapacity();
             }
 
@@ -133,7 +133,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
         lock (_gate)
         {
             List<UnsettledMessage> taken = isMultiple ? TakeUpTo(tag) : [Take(tag)];
-            _uncommitted += taken.Count(message => !message.IsGet);
+            _uncommitted += taken.Count(message => message.IsShared);
             return taken;
         }
     }
@@ -148,7 +148,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
             foreach (UnsettledMessage message in messages)
             {
                 _byTag.Add(message.Tag, message);
-                _gets += message.IsGet ? 1 : 0;
+                _shared += message.IsShared ? 1 : 0;
                 _lowest = Math.Min(_lowest, message.Tag);
             }
 
@@ -159,7 +159,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
     private bool Remove(ulong tag, out UnsettledMessage message)
     {
         bool isFound = _byTag.Remove(tag, out message);
-        _gets -= isFound && message.IsGet ? 1 : 0;
+        _shared -= isFound && message.IsShared ? 1 : 0;
         int capacity = _byTag.Capacity;
         if (_byTag.Count < capacity / 4 && capacity > ScarceKeptCapacity && (capacity > KeptCapacity || memory.IsScarce))
         {
@@ -191,6 +191,6 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
 }
 
 /// <summary>A message that the client has received and not settled.</summary>
-/// <param name="IsGet">Whether the message was the reply to <c>basic.get</c>.</param>
+/// <param name="IsShared">Whether the message counts for the shared prefetch.</param>
 /// <param name="SentMs">The <see cref="Environment.TickCount64"/> at which the message was sent.</param>
-internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsGet, Receipt Receipt, long SentMs);
+internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsShared, Receipt Receipt, long SentMs);

@@ -17,7 +17,14 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 {
     private const int ConfirmsPollMs = 5;
 
+    /// <summary>
+    /// How long the socket stays open after the client's <c>connection.close-ok</c> if the cluster is slow to end the session.
+    /// Usually the session ends first, so that a client that connects again can declare its exclusive queues again.
+    /// </summary>
+    private const int EndSessionMs = 500;
+
     private static readonly byte[] ProtocolHeader = [(byte)'A', (byte)'M', (byte)'Q', (byte)'P', 0, 0, 9, 1];
+    private static readonly ReadOnlyMemory<byte> CloseOkFrame = FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk);
 
     private readonly ConnectionContext _socket;
     private readonly CancellationToken _socketClosed;
@@ -68,6 +75,13 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     /// <summary>Whether the client has the property <see cref="Contracts.HeaderNames.Impersonate"/>.</summary>
     public bool WantsToImpersonate { get; set; }
+
+    /// <summary>
+    /// Whether <c>basic.qos</c> without <c>global</c> also changes running consumers. Celery's library py-amqp expects that of
+    /// every server whose product is not RabbitMQ (<c>qos_semantics_matches_spec</c> in kombu). Celery raises its prefetch for
+    /// each countdown task that it holds, and would otherwise get no other task.
+    /// </summary>
+    public bool WantsPrefetchUpdates { get; set; }
 
     /// <inheritdoc cref="IListedClient.PublishesWithoutConfirms"/>
     public bool PublishesWithoutConfirms { get; private set; }
@@ -334,6 +348,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     private async Task EndAsync(Task sending)
     {
+        Task lingering = LingerAsync();
         if (_listed is not null)
         {
             // Update the counts before connection.close-ok, so that a client at its limit can connect again at once.
@@ -368,11 +383,11 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
         if (_frames.LastMethod == AmqpMethod.ConnectionClose)
         {
-            Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk));
+            Outbox.Send(CloseOkFrame);
         }
 
         CompleteOutbox();
-        await LingerAsync(sending, wasTold: _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose);
+        await Task.WhenAll(sending, lingering).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private void CompleteOutbox()
@@ -382,20 +397,30 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     }
 
     /// <summary>
-    /// Sends the rest of the outbox. If the client knows that the connection is closing, waits until the client disconnects. If
-    /// the node closed the socket while the client still sends, the client would get a TCP reset instead of the node's last
-    /// method.
+    /// If the client knows that the connection is closing, discards its input until it sends <c>connection.close-ok</c> or
+    /// disconnects. If the node closed the socket while the client still sends, the client would get a TCP reset instead of the
+    /// node's last method. The input is searched and not parsed, because it may begin with an invalid frame.
     /// </summary>
-    private async Task LingerAsync(Task sending, bool wasTold)
+    private async Task LingerAsync()
     {
+        PipeReader input = _socket.Transport.Input;
+        bool hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk;
+        bool maySend = _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose;
         try
         {
-            await sending;
-            for (bool isOpen = wasTold; isOpen;)
+            while (maySend && !hasCloseOk)
             {
-                ReadResult read = await _socket.Transport.Input.ReadAsync();
-                _socket.Transport.Input.AdvanceTo(read.Buffer.End);
-                isOpen = !read.IsCompleted;
+                ReadResult read = await input.ReadAsync();
+                hasCloseOk = new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, CloseOkFrame.Span);
+                maySend = !read.IsCompleted;
+
+                // Keep the last bytes, because they may be the first part of the frame.
+                input.AdvanceTo(read.Buffer.GetPosition(Math.Max(0, read.Buffer.Length - CloseOkFrame.Length)), read.Buffer.End);
+            }
+
+            if (hasCloseOk)
+            {
+                _deadline.Change(EndSessionMs, Timeout.Infinite);
             }
         }
         catch (Exception gone) when (IsDisconnect(gone))

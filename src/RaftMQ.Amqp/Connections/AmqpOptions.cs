@@ -60,9 +60,6 @@ public sealed record AmqpOptions
     /// <summary>How long a client may take to disconnect after <c>connection.close</c>.</summary>
     public int LeaveMs { get; init; } = 3_000;
 
-    /// <summary>The version of the program in <c>connection.start</c>.</summary>
-    public string Version { get; init; } = "0";
-
     /// <summary>The name of this node in <c>connection.start</c>.</summary>
     public required string NodeName { get; init; }
 }

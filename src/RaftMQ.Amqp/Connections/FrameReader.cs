@@ -61,6 +61,12 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
                     return ValueTask.FromResult(true);
                 }
 
+                if (ArgumentReader.MethodOf(frame) == AmqpMethod.ConnectionCloseOk && connection.HasEnded)
+                {
+                    LastMethod = AmqpMethod.ConnectionCloseOk;
+                    return ValueTask.FromResult(false);
+                }
+
                 arguments = ArgumentReader.MethodOf(frame) == method
                     ? frame.Payload[sizeof(uint)..].ToArray()
                     : throw new AmqpException(ReplyCode.CommandInvalid, $"the next method must be {method}");

@@ -69,7 +69,8 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
     private FieldTable ServerProperties() => FieldTable.Of(
     [
         new("product", "RaftMQ"),
-        new("version", _options.Version),
+        new("version", RabbitMqNames.Version),
+        new("raftmq_version", connection.Shares.Broker.Version),
         new("platform", ".NET"),
         new("node", _options.NodeName),
         new("cluster_name", connection.Shares.Broker.Monitor.ClusterId ?? ""),
@@ -104,28 +105,26 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         ReadOnlyMemory<byte> response = reader.LongBytes();
         connection.WantsCancels = HasCapability(properties, "consumer_cancel_notify");
         connection.WantsBlocked = HasCapability(properties, "connection.blocked");
-        connection.WantsToImpersonate = ((List<Field>)[.. properties])
-            .Exists(property => $"{new Utf8Text(property.Name)}" == HeaderNames.Impersonate && property.ToObject() is true);
+        connection.WantsToImpersonate = ValueOf(properties, HeaderNames.Impersonate) is true;
+        connection.WantsPrefetchUpdates = ValueOf(properties, "product") is "py-amqp";
         return (_sasl.Read(Mechanism, response), HasCapability(properties, "authentication_failure_close"));
     }
 
-    private static bool HasCapability(FieldTable properties, string name)
+    private static bool HasCapability(FieldTable properties, string name) =>
+        ValueOf(properties, "capabilities") is FieldTable capabilities && ValueOf(capabilities, name) is true;
+
+    private static object? ValueOf(FieldTable table, string name)
     {
-        foreach (Field property in properties)
+        byte[] wanted = Encoding.ASCII.GetBytes(name);
+        foreach (Field field in table)
         {
-            if (property.Name.Span.SequenceEqual("capabilities"u8) && property.ToObject() is FieldTable capabilities)
+            if (field.Name.Span.SequenceEqual(wanted))
             {
-                foreach (Field capability in capabilities)
-                {
-                    if (capability.Name.Span.SequenceEqual(Encoding.ASCII.GetBytes(name)))
-                    {
-                        return capability.ToObject() is true;
-                    }
-                }
+                return field.ToObject();
             }
         }
 
-        return false;
+        return null;
     }
 
     /// <returns>The negotiated maximum size of a frame, in bytes.</returns>

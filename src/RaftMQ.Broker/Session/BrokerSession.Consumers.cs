@@ -123,14 +123,6 @@ public sealed partial class BrokerSession
         _broker.Clients.Counts.OnThisNode(ReplyCountOf(routingKey)).OfUser > 0
         || (await _broker.Clients.Counts.AskOtherNodes(ReplyCountOf(routingKey))).OfUser > 0;
 
-    /// <summary>An id that no session or consumer of this node has now. The id is not reserved.</summary>
-    public uint NextId()
-    {
-        uint id = _broker.SessionIds.Reserve();
-        _broker.SessionIds.Release(id);
-        return id;
-    }
-
     /// <summary>Reserves an id for a consumer until <see cref="ReleaseId"/> or <see cref="Close"/>.</summary>
     internal uint ReserveId()
     {
@@ -156,6 +148,14 @@ public sealed partial class BrokerSession
     /// that other nodes can ask whether the address exists.
     /// </summary>
     private ClientKey ReplyCountOf(string routingKey) => new(Resource.None, VirtualHost.Id, routingKey);
+
+    /// <summary>An id that no session or consumer of this node has now. The id is not reserved.</summary>
+    private uint NextId()
+    {
+        uint id = _broker.SessionIds.Reserve();
+        _broker.SessionIds.Release(id);
+        return id;
+    }
 
     private async ValueTask<OperationResult> ReceiveOneAsync(QueueName queue, bool autoAck)
     {

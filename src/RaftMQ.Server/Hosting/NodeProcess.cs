@@ -85,7 +85,6 @@ internal static partial class NodeProcess
             new AmqpOptions
             {
                 NodeName = $"{plan.Node.Node}",
-                Version = ProgramVersion.Number,
                 MaxConnections = connections.Options.MaxConnections,
                 MaxNodeChannels = MemoryShares.Channels,
                 MaxPublishBytes = plan.Node.MaxRequestBytes / 2,

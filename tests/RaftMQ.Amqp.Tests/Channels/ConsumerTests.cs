@@ -56,11 +56,24 @@ public sealed class ConsumerTests : ChannelTest
 
         await Channel.BasicQosAsync(0, 1, global: false);
         await FillAsync("a", 3);
-        await ConsumeAsync("a", "me");
         await Channel.BasicQosAsync(0, 2, global: false);
+        await ConsumeAsync("a", "me");
 
         await WhenDeliveredAsync(2);
         (await Channel.MessageCountAsync("a")).ShouldBe(1u);
+    }
+
+    [Fact]
+    public async Task Another_run_of_a_node_repeats_neither_consumer_tags_nor_session_ids()
+    {
+        await using AmqpCluster next = await AmqpCluster.StartAsync();
+        await using IConnection connection = await next.ConnectAsync();
+
+        (await NewTagAsync(await connection.CreateChannelAsync())).ShouldNotBe(await NewTagAsync(Channel));
+        next.Clients.All[0].Session.ShouldNotBe(Cluster.Clients.All[0].Session);
+
+        static async Task<string> NewTagAsync(IChannel channel) => await channel.BasicConsumeAsync(
+            await channel.QueueDeclareAsync(), autoAck: true, new AsyncDefaultBasicConsumer(channel));
     }
 
     [Fact]

@@ -9,6 +9,8 @@ namespace RaftMQ.Amqp.Tests.Channels;
 /// <summary>How many messages a consumer may hold, and for how long.</summary>
 public sealed class PrefetchAndTimeoutTests : ChannelTest
 {
+    private const int Published = 8;
+
     [Fact]
     public async Task Prefetch_zero_lets_a_consumer_of_a_classic_queue_hold_more_than_any_prefetch_count()
     {
@@ -51,6 +53,53 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         }
 
         (await Channel.MessageCountAsync("a")).ShouldBeGreaterThanOrEqualTo(1_000u);
+    }
+
+    [Theory]
+    [InlineData("classic", 1, 5)]
+    [InlineData("classic", 5, 1)]
+    [InlineData("classic", 1, 0)]
+    [InlineData("quorum", 1, 5)]
+    [InlineData("stream", 1, 5)]
+    [InlineData("stream", 5, 1)]
+    public async Task Each_consumer_keeps_the_prefetch_with_which_it_started(string type, ushort first, ushort second)
+    {
+        await StartConsumerAsync("a", type, first);
+        await StartConsumerAsync("b", type, second);
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(first, second == 0 ? Published : second);
+        Cluster.Clients.All[0].ConsumersOf(Channel.ChannelNumber, 0).Select(each => each.Prefetch).ShouldBe([first, second]);
+    }
+
+    [Theory]
+    [InlineData("classic")]
+    [InlineData("quorum")]
+    public async Task Celery_changes_the_prefetch_of_its_running_consumers(string type)
+    {
+        await ConnectAsCeleryAsync();
+        await StartConsumerAsync("a", type, 1);
+        await StartConsumerAsync("b", type, 1);
+        await PublishAsync("a", "b");
+
+        await Channel.BasicQosAsync(0, 3, global: false);
+
+        await HeldShouldBeAsync(3, 3);
+    }
+
+    [Theory]
+    [InlineData("quorum")]
+    [InlineData("stream")]
+    public async Task A_global_prefetch_limits_only_the_running_consumers_of_classic_queues(string type)
+    {
+        await StartConsumerAsync("a", type, 5);
+        await StartConsumerAsync("b", "classic", 5);
+        await Channel.BasicQosAsync(0, 2, global: true);
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(5, 2);
     }
 
     [Fact]
@@ -136,5 +185,30 @@ public sealed class PrefetchAndTimeoutTests : ChannelTest
         await TestCluster.EventuallyAsync(() => hung.CloseReason?.ReplyCode == 406);
         hung.CloseReason!.ReplyText.ShouldContain("timed out. Timeout value used: 1000 ms");
         Channel.IsOpen.ShouldBeTrue();
+    }
+
+    private async Task StartConsumerAsync(string queue, string type, ushort prefetch)
+    {
+        await DeclareAsync(queue, ("x-queue-type", type));
+        await Channel.BasicQosAsync(0, prefetch, global: false);
+        await ConsumeAsync(queue, queue);
+    }
+
+    private async Task PublishAsync(params string[] queues)
+    {
+        foreach (string queue in queues.SelectMany(queue => Enumerable.Repeat(queue, Published)))
+        {
+            await Channel.BasicPublishAsync("", queue, "m"u8.ToArray());
+        }
+    }
+
+    /// <summary>Checks how many messages the consumers of the queues a and b hold.</summary>
+    private async Task HeldShouldBeAsync(int ofA, int ofB)
+    {
+        await WhenDeliveredAsync(ofA + ofB);
+
+        // A round trip through the log, after which a surplus message would have arrived.
+        await DeclareAsync("round trip");
+        (Delivered.Count(each => each[0] == 'a'), Delivered.Count(each => each[0] == 'b')).ShouldBe((ofA, ofB));
     }
 }

@@ -237,8 +237,9 @@ public sealed class StreamConsumerTests : ChannelTest
     }
 
     [Fact]
-    public async Task A_higher_prefetch_applies_to_a_running_consumer()
+    public async Task A_higher_prefetch_of_Celery_applies_to_a_running_consumer()
     {
+        await ConnectAsCeleryAsync();
         await AppendAsync(5);
         await Channel.BasicQosAsync(0, 1, global: false);
         await ConsumeAsync("s", "c", _first);

@@ -36,6 +36,51 @@ public sealed class ClosingTests
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldBe("ConnectionCloseOk");
     }
 
+    [Theory]
+    [InlineData("an operator")]
+    [InlineData("a refused method")]
+    [InlineData("a frame that is too large")]
+    [InlineData("a missing virtual host")]
+    [InlineData("a stop during the handshake")]
+    [InlineData("an operator while the cluster hangs")]
+    public async Task The_node_closes_the_socket_when_the_client_has_replied_to_its_close(string cause)
+    {
+        await using AmqpCluster cluster = await AmqpCluster.StartAsync(
+            limits: options => options with { LeaveMs = int.MaxValue, HandshakeMs = int.MaxValue });
+        var pause = new TaskCompletionSource();
+        using var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel(virtualHost: cause == "a missing virtual host" ? "missing" : "/");
+        await client.SendAsync(frames.Written[..(cause == "a stop during the handshake" ? 8 : frames.Count)]);
+        frames.Clear();
+        switch (cause)
+        {
+            case "a refused method":
+                frames.Add(1, AmqpMethod.BasicQos, 1u, (ushort)0, (byte)0);
+                break;
+            case "a frame that is too large":
+                frames.Add(1, AmqpMethod.BasicQos, new byte[200_000]);
+                break;
+            case "a stop during the handshake":
+                await client.ReadAsync(AmqpMethod.ConnectionStart);
+                await cluster.StopListeningAsync(1, TimeSpan.Zero);
+                break;
+            case "an operator" or "an operator while the cluster hangs":
+                await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+                cluster.Queues.Pause = cause == "an operator" ? Task.CompletedTask : pause.Task;
+                cluster.Clients.All[0].Close(cause);
+                break;
+        }
+
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.ConnectionClose);
+        ReadOnlyMemory<byte> closeOk = FrameWriter.Method(0, AmqpMethod.ConnectionCloseOk);
+        await client.SendAsync(closeOk[..5]);
+        await client.SendAsync(closeOk[5..]);
+
+        await client.WhenClosedAsync();
+        pause.SetResult();
+    }
+
     [Fact]
     public async Task A_node_that_stops_asks_its_clients_to_leave()
     {

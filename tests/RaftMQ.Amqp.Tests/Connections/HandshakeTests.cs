@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues.Properties;
 
@@ -20,6 +21,13 @@ public sealed class HandshakeTests : ChannelTest
 
         capabilities.Where(pair => pair.Value is true).Select(pair => pair.Key).ShouldBe(expected, ignoreOrder: true);
     }
+
+    [Theory]
+    [InlineData("product", "RaftMQ")]
+    [InlineData("version", Broker.RabbitMqNames.Version)]
+    [InlineData("raftmq_version", "0.0.0")]
+    public void The_server_names_itself_and_the_version_of_RabbitMQ_that_it_imitates(string property, string value) =>
+        Encoding.UTF8.GetString((byte[])Connection.ServerProperties![property]!).ShouldBe(value);
 
     [Fact]
     public async Task A_wrong_password_is_refused() =>
@@ -52,7 +60,7 @@ public sealed class HandshakeTests : ChannelTest
         await using AmqpCluster cluster = await SecuredCluster.StartAsync();
         await cluster.AddUserAsync("shop", "", "", "");
         FrameWriter frames = RawClient.WithChannel(user: user, password: user == "guest" ? "guest" : SecuredCluster.Password);
-        frames.Add(0, AmqpMethod.ConnectionUpdateSecret, System.Text.Encoding.UTF8.GetBytes(secret), "the old one expires");
+        frames.Add(0, AmqpMethod.ConnectionUpdateSecret, Encoding.UTF8.GetBytes(secret), "the old one expires");
 
         (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith(reply);
     }

@@ -33,7 +33,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         {
             EndsProgram = false,
         },
-        new("`basic.qos`", "stronger: a new limit holds at once", ChangesRunningConsumers, ReservesForEachConsumer),
+        new("`basic.qos`", "an exception: the engine knows only the prefetch of each consumer", ReservesForEachConsumer),
         new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern),
         new("durability", "stronger: nothing is lost"),
         new("a full broker", "stronger: consumers can free space"),

@@ -249,11 +249,6 @@ internal static class Causes
             && pair.First.Headers.Integer("x-delivery-count") != pair.Second.Headers.Integer("x-delivery-count")
             && WithoutReturns(pair.First) == WithoutReturns(pair.Second));
 
-    public static bool ChangesRunningConsumers(Difference difference, History history) =>
-        difference.Missing.Concat(difference.Extra).Any(seen => seen.Name == "basic.deliver" && history.HasNewPrefetch(seen))
-        && Conserves(difference, history)
-        && (difference.FirstOtherDelivery is not (Method theirs, Method ours) || theirs.MayBeAnotherThan(ours));
-
     /// <summary>
     /// Recognises that RaftMQ reserves messages for each consumer that shares a global prefetch. The queue of such a consumer has
     /// fewer ready messages in RaftMQ, or RaftMQ delivers a message that it had reserved.

@@ -182,10 +182,6 @@ internal sealed class History(Recording recording)
             && _accepted.Exists(policy => policy.Fields.Nested("definition").ContainsKey("alternate-exchange")),
     };
 
-    /// <summary>Whether the channel of a delivery has changed its prefetch after the consumer subscribed.</summary>
-    public bool HasNewPrefetch(Method delivery) => _accepted.Skip(_accepted.LastIndexOf(SubscriptionOf(delivery)!))
-        .Any(step => step.Name == "basic.qos" && step.Channel == delivery.Channel);
-
     /// <summary>
     /// Whether a consumer of the queue has shared a global prefetch with another consumer or <c>basic.get</c> on the same
     /// channel.
