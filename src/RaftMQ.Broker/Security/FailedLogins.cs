@@ -8,7 +8,8 @@ namespace RaftMQ.Broker.Security;
 /// <summary>
 /// Rate-limits password guessing. Counts the failed logins of each minute by address, by user, and by pair of address and user.
 /// If a user has logged in from an address before, only the failures of that pair can block the user there. So an attacker at
-/// another address cannot lock the user out.
+/// another address cannot lock the user out. The same wrong credentials count only once, because a repetition is no new guess. So
+/// a program with an old password does not lock out the programs that have the new password.
 /// </summary>
 internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 {
@@ -16,6 +17,9 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
 
     private readonly Lock _gate = new();
     private readonly MinuteCounts<(IPAddress? Address, string? User)> _failures = new(clock);
+
+    /// <summary>The fingerprints of the wrong credentials that each key of the failures has counted.</summary>
+    private readonly MinuteCounts<((IPAddress? Address, string? User) Key, UInt128 Fingerprint)> _counted = new(clock);
     private readonly ConcurrentDictionary<(IPAddress Address, string User), bool> _succeeded = [];
 
     /// <summary>
@@ -113,13 +117,33 @@ internal sealed class FailedLogins(AccessOptions options, TimeProvider clock)
         }
     }
 
-    public void RecordFailure(IPAddress address, string? user)
+    /// <summary>Whether these credentials have already failed from this address in this minute.</summary>
+    /// <param name="fingerprint">See <see cref="Passwords.FingerprintOf"/>.</param>
+    public bool HasFailed(IPAddress address, UInt128 fingerprint)
+    {
+        lock (_gate)
+        {
+            _counted.Update();
+            return _counted[((RemoteNetwork.Of(address), null), fingerprint)] > 0;
+        }
+    }
+
+    /// <param name="fingerprint">See <see cref="Passwords.FingerprintOf"/>.</param>
+    public void RecordFailure(IPAddress address, string? user, UInt128 fingerprint)
     {
         lock (_gate)
         {
             _failures.Update();
+            _counted.Update();
             _hasFailures = true;
-            Array.ForEach(KeysOf(address, user), _failures.Add);
+            foreach ((IPAddress?, string?) key in KeysOf(address, user).Where(key => _counted[(key, fingerprint)] == 0))
+            {
+                _failures.Add(key);
+                if (_counted.Keys < MaxEntries)
+                {
+                    _counted.Add((key, fingerprint));
+                }
+            }
         }
     }
 

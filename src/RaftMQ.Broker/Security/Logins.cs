@@ -104,7 +104,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         bool? isRight = passwords.IsVerified(user, password);
         if (isRight != true)
         {
-            user = await VerifyGuessAsync(shown, name, password, isKnownAsWrong: isRight == false);
+            user = await VerifyGuessAsync(shown, name, user, password, isKnownAsWrong: isRight == false);
         }
 
         _failures.RecordSuccess(shown.Address, name);
@@ -116,7 +116,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     /// continues if the client disconnects, because a wrong password must always be counted: the delay alone has told the client
     /// that the password did not match the cache.
     /// </summary>
-    private async Task<User> VerifyGuessAsync(Credentials shown, string name, string password, bool isKnownAsWrong)
+    /// <param name="user">The user as this node knew it when it looked into the cache.</param>
+    private async Task<User> VerifyGuessAsync(Credentials shown, string name, User? user, string password, bool isKnownAsWrong)
     {
         while (!_failures.TryBeginGuess(shown.Address, name))
         {
@@ -126,18 +127,19 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         bool isWrong = isKnownAsWrong;
         try
         {
-            User? user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
+            user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
 
             // Hash one password at a time for each client network. So an attacker delays others by only one hash.
             using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(shown.Address));
-            isWrong = !await passwords.VerifyAsync(user, password);
+            isWrong = _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password))
+                || !await passwords.VerifyAsync(user, password);
             return isWrong ? throw Refused("the user or the password is wrong") : user!;
         }
         finally
         {
             if (isWrong)
             {
-                _failures.RecordFailure(shown.Address, name);
+                _failures.RecordFailure(shown.Address, name, passwords.FingerprintOf(name, user, password));
             }
 
             _failures.EndGuess(shown.Address, name);
@@ -161,14 +163,15 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             _failures.RequireNotBlocked(shown.Address, null);
         }
 
-        if (login is null || !MayUseLatest(shown))
+        // A wrong token never becomes right, so its repetition needs no read. The user of a certificate or JWT may be new.
+        if (login is null ? named is not null || !_failures.HasFailed(shown.Address, Fingerprint()) : !MayUseLatest(shown))
         {
             login = FindIn(await ReadAsync(shown, cancellation));
         }
 
         if (login is null)
         {
-            _failures.RecordFailure(shown.Address, null);
+            _failures.RecordFailure(shown.Address, null, Fingerprint());
             throw Refused(named is null ? "the token is wrong, has expired or was revoked"
                 : named.ExpiresAt <= clock.GetUtcNow() ? $"the certificate or token of \"{named.User}\" has expired"
                 : $"there is no user \"{named.User}\"");
@@ -176,6 +179,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
 
         RequireAllowedHere(login.User, shown);
         return login;
+
+        UInt128 Fingerprint() => passwords.FingerprintOf(null, null, shown.Secret ?? shown.Certificate!.Name);
 
         Login? FindIn(Accounts known) =>
             (named ?? LoginOfToken(shown.Secret!, known)) is { } found && found.RoleIn(known, clock) is not null ? found : null;

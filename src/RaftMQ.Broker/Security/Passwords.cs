@@ -64,6 +64,15 @@ internal sealed class Passwords(int iterations)
         return matches;
     }
 
+    /// <summary>
+    /// Identifies an attempt to log in. Two attempts with the same fingerprint have the same result, because the fingerprint
+    /// includes the user's stored hash.
+    /// </summary>
+    /// <param name="name">The name that the client has sent; null for a token.</param>
+    /// <param name="user">Null for an unknown user or a token.</param>
+    public UInt128 FingerprintOf(string? name, User? user, string secret) =>
+        BitConverter.ToUInt128(FastHashOf($"{name?.Length}:{name}{user?.PasswordHash}\n{secret}"));
+
     /// <summary>Whether a user has the password "guest". Both results are cached.</summary>
     public Task<bool> HasGuestPasswordAsync(User user) =>
         _isOfGuest.GetValue(user.PasswordHash, _ => VerifyAsync(user, User.Guest));

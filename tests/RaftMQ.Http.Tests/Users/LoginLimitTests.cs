@@ -57,6 +57,34 @@ public sealed class LoginLimitTests
         (await node.As("admin").Get("/v1/whoami")).Status.ShouldBe(200);
     }
 
+    [Theory]
+    [InlineData(1, "admin", "the old password")]
+    [InlineData(100, "admin", "the old password")]
+    [InlineData(1, "removed", "the old password")]
+    [InlineData(1, null, "a revoked token")]
+    public async Task Programs_that_repeat_old_credentials_lock_nobody_out(int addresses, string? user, string secret)
+    {
+        await using SecuredService node = await StartAsync();
+
+        string[] results =
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(i => node.TryAsync($"192.0.2.{i % addresses}", user, secret)));
+
+        results.ShouldAllBe(result => result == Refused);
+        (await node.TryAsync("192.0.2.0", "admin", Password)).ShouldBe("ok");
+    }
+
+    [Fact]
+    public async Task A_password_that_was_tried_too_early_works_as_soon_as_it_is_set()
+    {
+        await using SecuredService node = await StartAsync();
+        await node.AddUserAsync("shop");
+        (await node.TryAsync("192.0.2.1", "shop", "the next password")).ShouldBe(Refused);
+
+        await node.As("admin").Put("/api/users/shop", """{"password": "the next password", "tags": ""}""");
+
+        (await node.TryAsync("192.0.2.1", "shop", "the next password")).ShouldBe("ok");
+    }
+
     [Fact]
     public void A_guess_does_not_begin_while_the_open_ones_would_reach_the_limit()
     {
@@ -124,9 +152,9 @@ public sealed class LoginLimitTests
     {
         await using SecuredService node = await StartAsync();
         (await node.TryAsync("192.0.2.1", "admin", Password)).ShouldBe("ok");
-        var guess = new Credentials(System.Net.IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = "guess" };
         for (int i = 0; i < 10; i++)
         {
+            var guess = new Credentials(IPAddress.Parse("192.0.2.1")) { User = "admin", Secret = $"guess {i}" };
             await Should.ThrowAsync<Broker.ProblemException>(
                 node.Access.LogInAsync(guess, new PlainConnection(new CancellationToken(canceled: true))).AsTask());
         }
@@ -158,7 +186,7 @@ public sealed class LoginLimitTests
         (await node.TryAsync("198.51.100.1", "admin", Password)).ShouldBe("ok");
         for (int i = 0; i < 30; i++)
         {
-            (await node.TryAsync($"192.0.2.{i}", "admin", "guess")).ShouldBe(Refused);
+            (await node.TryAsync($"192.0.2.{i}", "admin", $"guess {i}")).ShouldBe(Refused);
         }
 
         (await node.TryAsync("192.0.2.99", "admin", Password)).ShouldBe("security.maxFailedLoginsPerUser");
