@@ -63,13 +63,13 @@ internal sealed class NodeRoutes(HttpService service)
                 .. _exchangeTypes.Select(name =>
                     new JsonObject { ["name"] = name, ["description"] = $"AMQP {name} exchange", ["enabled"] = true }),
             ]),
-            ["contexts"] = new JsonArray(),
         };
 
         // Both wait for a node that hangs, so they run at the same time.
-        Task<JsonArray> listeners = ListenersAsync(context);
-        await Task.WhenAll(StatisticsJson.AddOverviewAsync(context, overview), listeners);
-        overview["listeners"] = await listeners;
+        Task<IEnumerable<(uint Node, OpenPort Port)>> ports = context.Session().ListPortsAsync();
+        await Task.WhenAll(StatisticsJson.AddOverviewAsync(context, overview), ports);
+        overview["listeners"] = ListenersOf(await ports);
+        overview["contexts"] = ContextsOf(await ports);
         ManagementResponse.Write(context, overview);
     }
 
@@ -86,15 +86,29 @@ internal sealed class NodeRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    private static async Task<JsonArray> ListenersAsync(HttpContext context) => new(
+    private static JsonArray ListenersOf(IEnumerable<(uint Node, OpenPort Port)> ports) => new(
     [
-        .. (await context.Session().ListPortsAsync()).Select(each => new JsonObject
+        .. ports.Select(each => new JsonObject
         {
             ["node"] = NameOf(each.Node),
             ["protocol"] = ProtocolOf(each.Port),
             ["ip_address"] = each.Port.Address,
             ["port"] = each.Port.Port,
             ["tls"] = each.Port.UsesTls,
+        }),
+    ]);
+
+    /// <summary>The ports that serve the management API. As in RabbitMQ, the number of a port is a text here.</summary>
+    private static JsonArray ContextsOf(IEnumerable<(uint Node, OpenPort Port)> ports) => new(
+    [
+        .. ports.Where(each => each.Port.Use is PortUse.Management or PortUse.Http).Select(each => new JsonObject
+        {
+            ["node"] = NameOf(each.Node),
+            ["description"] = "RabbitMQ Management",
+            ["path"] = "/",
+            ["ip"] = each.Port.Address,
+            ["port"] = $"{each.Port.Port}",
+            ["ssl_opts"] = new JsonArray(),
         }),
     ]);
 

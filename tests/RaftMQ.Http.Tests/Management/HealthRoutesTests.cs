@@ -193,6 +193,18 @@ public sealed class HealthRoutesTests
             + """{"node":"raftmq@1","protocol":"amqp","ip_address":"0.0.0.0","port":5672,"tls":false}]""");
     }
 
+    [Fact]
+    public async Task The_overview_has_a_context_for_each_port_of_the_management_API()
+    {
+        await using FakeCluster cluster = await FakeCluster.StartAsync("vv");
+        cluster[1].Broker.Monitor.Ports = [new(PortUse.Amqp, "::", 5672, false), new(PortUse.Http, "::", 8080, false)];
+        cluster[2].Broker.Monitor.Ports = [new(PortUse.Management, "::", 15672, false), new(PortUse.Peers, "::", 7000, false)];
+
+        (await cluster[2].Get("/api/overview")).Json.GetProperty("contexts").EnumerateArray()
+            .Select(each => $"{each.GetProperty("node")} {each.GetProperty("port").GetString()} {each.GetProperty("path")}")
+            .ShouldBe(["raftmq@2 15672 /", "raftmq@1 8080 /"]);
+    }
+
     private static async Task<bool[]> RunningAsync(Service node) =>
         [.. (await node.Get("/api/nodes")).Json.EnumerateArray().Select(each => each.GetProperty("running").GetBoolean())];
 
