@@ -249,7 +249,7 @@ public sealed class PeerNetwork : IPeerNetwork
     {
         try
         {
-            PeerSocket.Prepare(socket);
+            PeerSocket.Prepare(socket, _logger);
             acceptor.ServeAsync(new BlockingSocketStream(socket), socket.RemoteEndPoint, _stopping.Token)
                 .GetAwaiter().GetResult();
         }

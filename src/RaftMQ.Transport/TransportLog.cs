@@ -68,6 +68,15 @@ internal static partial class TransportLog
         + "with the client address of any node after --url")]
     public static partial void InvalidAddress(this ILogger logger, NodeId node, string reason, string scheme);
 
+    // Not a warning, because nodes never start at the same moment. The loss of a link is a warning.
+    [LoggerMessage(18, LogLevel.Information, "cannot connect to node {Node} at {Remote}: {Reason}; this node keeps trying")]
+    public static partial void CannotConnect(this ILogger logger, NodeId node, string remote, string reason);
+
+    [LoggerMessage(19, LogLevel.Warning,
+        "cannot set the socket option {Option}: {Reason}; connections between nodes work without it, "
+        + "but may be slower or notice a dead node later")]
+    public static partial void OptionNotSet(this ILogger logger, string option, string reason);
+
     [LoggerMessage(11, LogLevel.Critical, "an internal error ended a peer connection or the listener")]
     public static partial void InternalError(this ILogger logger, Exception error);
 }

@@ -162,8 +162,6 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            // Set ReuseAddress as the server does, so that lingering connections of an earlier process do not block the port.
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
             socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
             socket.Listen(1);
             return true;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Node;
@@ -14,8 +15,13 @@ namespace RaftMQ.Transport.Links;
 internal sealed class Dialler(LinkContext context, PeerLink link)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FailureLogInterval = TimeSpan.FromMinutes(1);
 
     private readonly Backoff _backoff = new(context.Timeouts);
+
+    /// <summary>The failures that were logged since <see cref="_logIntervalBegan"/>, or since the last connection.</summary>
+    private readonly HashSet<(string Remote, string Reason)> _logged = [];
+    private long _logIntervalBegan;
     private int _failures;
 
     /// <summary>The address of the last attempt.</summary>
@@ -93,11 +99,12 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     private async Task<DialResult> DialAsync()
     {
         _address = NextAddress();
-        (Socket? socket, bool isRefused) = await PeerSocket.ConnectAsync(_address, ConnectTimeout, link.Stopping)
-            .ConfigureAwait(false);
+        (Socket? socket, SocketError failure) =
+            await PeerSocket.ConnectAsync(_address, ConnectTimeout, link.Stopping).ConfigureAwait(false);
         if (socket is null)
         {
-            return isRefused && _address.Equals(_reachedAt) ? DialResult.Ended : DialResult.Failed;
+            LogFailure(PeerSocket.Explain(failure));
+            return failure == SocketError.ConnectionRefused && _address.Equals(_reachedAt) ? DialResult.Ended : DialResult.Failed;
         }
 
         var stream = new NonBlockingSocketStream(socket);
@@ -105,6 +112,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
             stream, socket.RemoteEndPoint, context.Watch, link.Stopping, context.Options.Certificates?.Invoke());
         try
         {
+            PeerSocket.Prepare(socket, context.Logger);
             return await connection.AuthenticateAsync(isServer: false).ConfigureAwait(false) is { } problem
                 ? NotAuthenticated(connection, problem)
                 : await HandshakeAsync(connection, stream).ConfigureAwait(false);
@@ -120,11 +128,33 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         }
         catch (Exception end) when (PeerConnection.IsEnd(end))
         {
-            return DialResult.Failed;
+            return NoHandshake(connection);
         }
         finally
         {
             connection.Dispose();
+        }
+    }
+
+    private DialResult NoHandshake(PeerConnection connection)
+    {
+        LogFailure($"the handshake did not finish ({connection.ClosedBecause ?? "the connection broke"}); see that node's log");
+        return DialResult.Failed;
+    }
+
+    /// <summary>Logs why an attempt has failed. Each reason is logged once a minute for each address.</summary>
+    private void LogFailure(string reason)
+    {
+        if (_logged.Count == 0 || Stopwatch.GetElapsedTime(_logIntervalBegan) >= FailureLogInterval)
+        {
+            _logged.Clear();
+            _logIntervalBegan = Stopwatch.GetTimestamp();
+        }
+
+        string remote = PeerConnection.Describe(_address);
+        if (!link.Stopping.IsCancellationRequested && _logged.Add((remote, reason)))
+        {
+            context.Logger.CannotConnect(link.Node, remote, reason);
         }
     }
 
@@ -148,7 +178,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         await connection.WriteAsync(hello.Encode(withPreamble: true)).ConfigureAwait(false);
         if (await connection.ReadPreambleAsync().ConfigureAwait(false) is not { } preamble)
         {
-            return DialResult.Failed;
+            return NoHandshake(connection);
         }
 
         if (!preamble.Known)
@@ -158,7 +188,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
 
         if (await connection.ReadHandshakeMessageAsync().ConfigureAwait(false) is not { } response)
         {
-            return DialResult.Failed;
+            return NoHandshake(connection);
         }
 
         if (HandshakeRules.ShouldReport(self, context.Links.ContainsKey(response.Identity.Server.Node), response))
@@ -193,6 +223,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
         }
 
         _backoff.Reset();
+        _logged.Clear();
         _reachedAt = _address;
         await outbound.RunAsync().ConfigureAwait(false);
         link.Closed(outbound);

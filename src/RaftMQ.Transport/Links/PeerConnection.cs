@@ -215,8 +215,9 @@ internal sealed class PeerConnection : IDisposable
     /// <summary>
     /// Formats an address. An IPv4 address is shown as 10.0.0.2, although a dual-stack socket reports ::ffff:10.0.0.2.
     /// </summary>
-    private static string Describe(EndPoint? remote) => remote switch
+    public static string Describe(EndPoint? remote) => remote switch
     {
+        DnsEndPoint name => $"{name.Host}:{name.Port}",
         IPEndPoint { Address.IsIPv4MappedToIPv6: true } mapped =>
             new IPEndPoint(mapped.Address.MapToIPv4(), mapped.Port).ToString(),
         _ => remote?.ToString() ?? UnknownAddress,

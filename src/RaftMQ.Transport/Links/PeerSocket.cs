@@ -1,6 +1,7 @@
-using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
 
 namespace RaftMQ.Transport.Links;
 
@@ -24,11 +25,12 @@ internal static class PeerSocket
     private const int LinuxTcpLevel = 6;
     private const int LinuxTcpUserTimeout = 18;
 
+    /// <summary>The options whose failure this process has logged.</summary>
+    private static readonly ConcurrentDictionary<string, bool> Unsupported = [];
+
     /// <summary>Opens a connection.</summary>
-    /// <returns>
-    /// The socket, or null if the attempt failed or timed out. <c>IsRefused</c> is true if no process listens at the address.
-    /// </returns>
-    public static async Task<(Socket? Socket, bool IsRefused)> ConnectAsync(
+    /// <returns>The socket, or else why the attempt failed.</returns>
+    public static async Task<(Socket? Socket, SocketError Error)> ConnectAsync(
         EndPoint address, TimeSpan timeout, CancellationToken stopping)
     {
         Socket? socket = null;
@@ -46,35 +48,71 @@ internal static class PeerSocket
             if (Equals(socket.LocalEndPoint, socket.RemoteEndPoint))
             {
                 socket.Dispose();
-                return default;
+                return (null, SocketError.AddressAlreadyInUse);
             }
 
-            Prepare(socket);
-            return (socket, false);
+            return (socket, SocketError.Success);
         }
         catch (Exception failure)
             when (failure is SocketException or OperationCanceledException or IOException or ArgumentException)
         {
             // The address may come from a peer. The operating system may not support the address, or may reject its host name.
             socket?.Dispose();
-            return (null, failure is SocketException { SocketErrorCode: SocketError.ConnectionRefused });
+            return (null, failure switch
+            {
+                SocketException error => error.SocketErrorCode,
+                OperationCanceledException => SocketError.TimedOut,
+                ArgumentException => SocketError.HostNotFound,
+                _ => SocketError.SocketError,
+            });
         }
     }
 
-    /// <summary>Sets the options of a connected socket.</summary>
-    public static void Prepare(Socket socket)
+    /// <summary>Says why <see cref="ConnectAsync"/> has failed, and what to do.</summary>
+    public static string Explain(SocketError error) => error switch
     {
-        socket.NoDelay = true;
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveIdleSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes);
+        SocketError.ConnectionRefused => "the connection was refused; start that node, or correct its peer address",
+        SocketError.TimedOut => "the attempt timed out; check that machine, the firewall and the name service",
+        SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain =>
+            "the host name is unknown; correct the peer address, or check the name service",
+        _ => $"socket error {error} ({new SocketException((int)error).Message}); check the network and the peer address",
+    };
+
+    /// <summary>Sets the options of a connected socket, as far as the system supports them.</summary>
+    /// <remarks>
+    /// After some errors .NET clears <see cref="Socket.Connected"/>, although the connection works. So create a
+    /// <see cref="NetworkStream"/> before this call, because its constructor checks that property.
+    /// </remarks>
+    public static void Prepare(Socket socket, ILogger logger)
+    {
+        Set(SocketOptionLevel.Tcp, SocketOptionName.NoDelay, 1, "TCP_NODELAY");
+        Set(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1, "SO_KEEPALIVE");
+        Set(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveIdleSeconds, "TCP_KEEPIDLE");
+        Set(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveIntervalSeconds, "TCP_KEEPINTVL");
+        Set(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAliveProbes, "TCP_KEEPCNT");
         if (OperatingSystem.IsLinux())
         {
             // Set the TCP user timeout (RFC 5482). Keep-alive alone does not end a connection while data is unacknowledged.
-            Span<byte> value = stackalloc byte[sizeof(int)];
-            BinaryPrimitives.WriteInt32LittleEndian(value, UserTimeoutMilliseconds);
-            socket.SetRawSocketOption(LinuxTcpLevel, LinuxTcpUserTimeout, value);
+            byte[] value = BitConverter.GetBytes(UserTimeoutMilliseconds);
+            Try(() => socket.SetRawSocketOption(LinuxTcpLevel, LinuxTcpUserTimeout, value), "TCP_USER_TIMEOUT");
+        }
+
+        void Set(SocketOptionLevel level, SocketOptionName option, int value, string name) =>
+            Try(() => socket.SetSocketOption(level, option, value), name);
+
+        void Try(Action set, string name)
+        {
+            try
+            {
+                set();
+            }
+            catch (SocketException failure)
+            {
+                if (Unsupported.TryAdd(name, true))
+                {
+                    logger.OptionNotSet(name, failure.Message);
+                }
+            }
         }
     }
 }

@@ -53,6 +53,52 @@ public sealed class ReconnectTests
         await node.Events.UntilReported(Two);
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", "the connection was refused")]
+    [InlineData("no..name", "the host name is unknown")]
+    [InlineData("224.0.0.1", "socket error NetworkUnreachable")]
+    public async Task A_node_logs_why_it_cannot_connect(string host, string reason)
+    {
+        IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
+        string address = $"{host}:{ports[2]}";
+
+        await using TestNode node = TestNode.Start(
+            One, ports, options => options with { Peers = new Dictionary<NodeId, string> { [Two.Server.Node] = address } });
+
+        await node.Log.UntilLine($"cannot connect to node 2 at {address}: {reason}");
+    }
+
+    [Fact]
+    public async Task A_failure_that_repeats_is_logged_once()
+    {
+        IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
+        using Socket listener = Listen(ports[2]);
+        await using TestNode node = TestNode.Start(One, ports);
+
+        for (int i = 0; i < 4; i++)
+        {
+            using Socket accepted = await listener.AcceptAsync(TestContext.Current.CancellationToken);
+            await using var stream = new NetworkStream(accepted);
+            accepted.Shutdown(SocketShutdown.Send);
+            await stream.CopyToAsync(Stream.Null, TestContext.Current.CancellationToken);
+        }
+
+        node.Log.Lines.ShouldHaveSingleItem().ShouldContain("the handshake did not finish");
+    }
+
+    [Fact]
+    public void A_socket_option_that_the_system_does_not_support_is_logged_once_and_left_out()
+    {
+        var log = new RecordedLog();
+        using var withoutTcp = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+
+        PeerSocket.Prepare(withoutTcp, log);
+        PeerSocket.Prepare(withoutTcp, log);
+
+        log.Lines.Count(line => line.Contains("cannot set the socket option TCP_KEEPCNT")).ShouldBe(1);
+        withoutTcp.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive).ShouldNotBe(0);
+    }
+
     [Fact]
     public async Task A_link_is_up_only_when_both_connections_are_open()
     {
