@@ -15,14 +15,15 @@ public sealed class TestAuthority
     /// <summary>Creates an authority.</summary>
     /// <param name="parent">The signing authority; null for a root.</param>
     /// <param name="days">The validity in days.</param>
-    public TestAuthority(TestAuthority? parent = null, int days = 1_000)
+    /// <param name="startDays">When a root becomes valid, in days from now.</param>
+    public TestAuthority(TestAuthority? parent = null, int days = 1_000, int startDays = -10)
     {
         using AsymmetricAlgorithm key = NewKey(isRsa: false);
         CertificateRequest request = Request($"test authority {Guid.NewGuid():n}", key);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         Certificate = parent?.Sign(request, key, days)
-            ?? request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow.AddDays(days));
+            ?? request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(startDays), DateTimeOffset.UtcNow.AddDays(days));
     }
 
     /// <summary>Uses an existing authority with its ECDSA key.</summary>
@@ -30,6 +31,9 @@ public sealed class TestAuthority
 
     /// <summary>The authority's certificate, with its private key.</summary>
     public X509Certificate2 Certificate { get; }
+
+    /// <summary>When the certificates that this authority signs become valid, in days from now.</summary>
+    public int IssuedStartDays { get; init; } = -5;
 
     /// <summary>Returns a node certificate; negative days give an expired certificate.</summary>
     public X509Certificate2 Node(int days = 100, bool isRsa = false) => Issue(NodeName, days, [ServerUsage, ClientUsage], isRsa);
@@ -101,8 +105,9 @@ public sealed class TestAuthority
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(Certificate, true, false));
         using ECDsa own = Certificate.GetECDsaPrivateKey()!;
         using X509Certificate2 signed = request.Create(
-            Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(own), DateTimeOffset.UtcNow.AddDays(-5),
-            DateTimeOffset.UtcNow.AddDays(days), RandomNumberGenerator.GetBytes(8));
+            Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(own),
+            DateTimeOffset.UtcNow.AddDays(IssuedStartDays), DateTimeOffset.UtcNow.AddDays(days),
+            RandomNumberGenerator.GetBytes(8));
         return key is RSA rsa ? signed.CopyWithPrivateKey(rsa) : signed.CopyWithPrivateKey((ECDsa)key);
     }
 }

@@ -82,14 +82,21 @@ internal static partial class ServeCommand
             Http = OpenFileLimit.LimitConnections(
                 configuration.Http, OpenFileLimit.OfProcess(), logger, configuration.ProtocolCount),
         };
-        await using NodeCertificates? certificates =
-            configuration.TlsFolder is { } folder ? new NodeCertificates(folder, configuration.TlsPublicFolder, logger) : null;
         JoiningNode? joining = configuration.Join is { } member ? new(member, logger, stop) : null;
-        await (supervised ? RunNodeAsync() : AddressWait.RunAsync(RunNodeAsync, logger, stop));
-        return ExitCode.Ok.Value;
+        NodeCertificates? certificates = null;
+        try
+        {
+            await (supervised ? RunNodeAsync() : StartWait.RunAsync(RunNodeAsync, logger, stop));
+            return ExitCode.Ok.Value;
+        }
+        finally
+        {
+            await (certificates?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
 
         async Task RunNodeAsync()
         {
+            certificates ??= configuration.TlsFolder is { } folder ? new(folder, configuration.TlsPublicFolder, logger) : null;
             NodePlan plan = (await PlanAsync(configuration)).SecuredBy(certificates) with { UsePages = usePages };
             await (joining?.RunAsync(plan, logs) ?? NodeProcess.RunAsync(plan, logs, stop));
         }

@@ -43,10 +43,18 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
             throw new TlsFolderException($"tls.crt has expired at {own.NotAfter.ToUniversalTime():u}; renew it");
         }
 
-        if (now < own.NotBefore)
+        RequireBegun(own, "tls.crt", now);
+    }
+
+    private static void RequireBegun(X509Certificate2 certificate, string name, DateTimeOffset now)
+    {
+        if (now < certificate.NotBefore)
         {
             throw new TlsFolderException(
-                $"tls.crt is not valid before {own.NotBefore.ToUniversalTime():u}; check the clock of this machine");
+                $"{name} is not valid before {certificate.NotBefore.ToUniversalTime():u}; check the clock of this machine")
+            {
+                IsEarly = true,
+            };
         }
     }
 
@@ -75,7 +83,13 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(TrustedAuthorities.ClientUsage));
         chain.ChainPolicy.ExtraStore.AddRange(intermediates);
         chain.ChainPolicy.VerificationTime = now.UtcDateTime;
-        return chain.Build(own) ? chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime())
+        bool isValid = chain.Build(own);
+        foreach (X509ChainElement authority in chain.ChainElements.Skip(1))
+        {
+            RequireBegun(authority.Certificate, "the authority of tls.crt", now);
+        }
+
+        return isValid ? chain.ChainElements.Min(element => element.Certificate.NotAfter.ToUniversalTime())
             : throw new TlsFolderException(
                 $"tls.crt {TrustedAuthorities.ProblemOf(chain)}; put its root authority into ca.crt, or {Renew}");
     }

@@ -75,7 +75,10 @@ internal sealed class NodeCertificates : IAsyncDisposable
         }
         catch (TlsFolderException problem)
         {
-            throw new CommandFailedException(ExitCode.Configuration, $"the TLS folder {folder}: {problem.Message}");
+            throw new CommandFailedException(ExitCode.Configuration, $"the TLS folder {folder}: {problem.Message}")
+            {
+                Data = { [nameof(problem.IsEarly)] = problem.IsEarly },
+            };
         }
     }
 

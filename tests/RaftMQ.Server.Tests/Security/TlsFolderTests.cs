@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
+using RaftMQ.Server.Hosting;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Server.Tests.Security;
@@ -60,6 +61,29 @@ public sealed class TlsFolderTests : IDisposable
 
         ErrorAtStart().ShouldContain(problem);
         ErrorAtStart().ShouldNotContain("secret");
+    }
+
+    [Theory]
+    [InlineData(1, -1, "tls.crt is not valid before")]
+    [InlineData(-1, 1, "the authority of tls.crt is not valid before")]
+    public async Task A_start_waits_until_the_certificates_are_valid(int ownStartDays, int authorityStartDays, string reason)
+    {
+        var early = new TestAuthority(startDays: authorityStartDays) { IssuedStartDays = ownStartDays };
+        early.WriteFolder(Folder, early.Node());
+
+        await StartWait.RunAsync(
+            async () =>
+            {
+                if (_log.All.Count > 0)
+                {
+                    _authority.WriteFolder(Folder, _authority.Node());
+                }
+
+                await new NodeCertificates(Folder, null, _log).DisposeAsync();
+            },
+            _log, new StopSignal());
+
+        _log.All.ShouldHaveSingleItem().ShouldContain($"not started yet, waiting: the TLS folder {Folder}: {reason}");
     }
 
     [Fact]

@@ -5,8 +5,8 @@ using RaftMQ.Testing.Processes;
 
 namespace RaftMQ.Server.Tests.Hosting;
 
-/// <summary>A node whose addresses are not available when it starts, for example after a reboot.</summary>
-public sealed class AddressWaitTests : NodeProcessTestBase
+/// <summary>A node whose addresses or certificates cannot be used when it starts, for example after a reboot.</summary>
+public sealed class StartWaitTests : NodeProcessTestBase
 {
     [CiFact]
     public async Task A_node_waits_for_a_client_port_in_use()
@@ -43,6 +43,20 @@ public sealed class AddressWaitTests : NodeProcessTestBase
         connection.LingerState = new LingerOption(enable: true, seconds: 0);
         connection.Dispose();
         await UntilLeader();
+    }
+
+    [CiFact]
+    public async Task A_node_waits_for_a_clock_that_is_behind_its_certificate_until_it_is_stopped()
+    {
+        ConfigurationFile file = ServeFile();
+        var authority = new TestAuthority { IssuedStartDays = 1 };
+        string folder = authority.WriteFolder(Path.Combine(file.Folder, "tls"), authority.Node());
+
+        Process node = Start("serve", "--config", file.Path, "--tls-folder", folder);
+
+        (await UntilSaid(node, "waiting")).ShouldContain("check the clock of this machine");
+        await Stop(node);
+        (await EndOf(node)).ShouldBe(0);
     }
 
     [CiTheory]
