@@ -90,6 +90,8 @@ internal static class InitCommand
         var authority = CertificateAuthority.Create([]);
         try
         {
+            // Create the lock file now. Otherwise root would own it if the next command ran with sudo.
+            SecretFiles.Write(unfinished, (SecretsFolder.LockFile, ""));
             secrets.WriteAuthority(authority);
             foreach (string[] hosts in nodes)
             {

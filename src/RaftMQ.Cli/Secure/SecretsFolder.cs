@@ -12,9 +12,9 @@ internal sealed class SecretsFolder(string path)
 {
     public const string Authority = "authority";
     public const string Clients = "clients";
+    public const string LockFile = ".lock";
 
     private const string AuthorityKeyFile = "ca.key";
-    private const string LockFile = ".lock";
     private const int LockRetryMs = 20;
     private const int SilentLockAttempts = 50;
 

@@ -41,6 +41,14 @@ public sealed class SecureCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Init_creates_the_lock_file_so_that_a_later_command_of_root_does_not_own_it()
+    {
+        await RunAsync($"init mq1 --password-file {PasswordFile}");
+
+        File.Exists(Path.Combine(Secrets, ".lock")).ShouldBeTrue();
+    }
+
+    [Fact]
     public async Task A_renewed_certificate_keeps_its_names_and_the_old_authority_stays_until_all_are_renewed()
     {
         (await RunAsync($"init mq1,10.0.0.1 --password-file {PasswordFile}")).Output
