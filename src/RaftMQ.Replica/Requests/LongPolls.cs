@@ -1,3 +1,4 @@
+using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
 using RaftMQ.Replica.Batches;

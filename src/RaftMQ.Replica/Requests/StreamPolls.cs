@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 
 namespace RaftMQ.Replica.Requests;
 
