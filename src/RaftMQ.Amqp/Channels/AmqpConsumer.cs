@@ -87,7 +87,7 @@ internal sealed class AmqpConsumer : IConsumer
     {
         int own = NeedsNoAck ? 0 : PrefetchCount;
         int shared = SharesPrefetch ? Channel.Prefetch?.Limit ?? 0 : 0;
-        int count = own == 0 || shared == 0 ? own + shared : Math.Min(own, shared);
+        int count = own == 0 || shared == 0 ? Math.Max(own, shared) : Math.Min(own, shared);
         _isMetered = count == 0 && !NeedsNoAck;
         (Prefetch before, Prefetch) = (Prefetch, new Prefetch(count == 0 ? Window : count, _isMetered));
         return Prefetch != before;

@@ -28,6 +28,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     private readonly ConnectionContext _socket;
     private readonly CancellationToken _socketClosed;
+    private volatile bool _hasCloseOk;
     private readonly ILogger _logger;
     private readonly FrameReader _frames;
     private readonly Lock _gate = new();
@@ -342,7 +343,9 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             await Task.Delay(ConfirmsPollMs);
         }
 
-        _deadline.Change(Options.LeaveMs, Timeout.Infinite);
+        // While a method waits for the cluster, nobody reads the client's connection.close-ok.
+        bool isStuck = _listed is not null && Session.IsCutOff && !_frames.WaitsForClient;
+        _deadline.Change(isStuck ? EndSessionMs : Options.LeaveMs, Timeout.Infinite);
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }
 
@@ -392,7 +395,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     private void CompleteOutbox()
     {
-        _deadline.Change(Options.LeaveMs, Timeout.Infinite);
+        _deadline.Change(_hasCloseOk ? EndSessionMs : Options.LeaveMs, Timeout.Infinite);
         Outbox.Complete();
     }
 
@@ -404,21 +407,21 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     private async Task LingerAsync()
     {
         PipeReader input = _socket.Transport.Input;
-        bool hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk;
+        _hasCloseOk = _frames.LastMethod == AmqpMethod.ConnectionCloseOk;
         bool maySend = _closedWith is not null || _frames.LastMethod == AmqpMethod.ConnectionClose;
         try
         {
-            while (maySend && !hasCloseOk)
+            while (maySend && !_hasCloseOk)
             {
                 ReadResult read = await input.ReadAsync();
-                hasCloseOk = new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, CloseOkFrame.Span);
+                _hasCloseOk = new SequenceReader<byte>(read.Buffer).TryReadTo(out ReadOnlySequence<byte> _, CloseOkFrame.Span);
                 maySend = !read.IsCompleted;
 
                 // Keep the last bytes, because they may be the first part of the frame.
                 input.AdvanceTo(read.Buffer.GetPosition(Math.Max(0, read.Buffer.Length - CloseOkFrame.Length)), read.Buffer.End);
             }
 
-            if (hasCloseOk)
+            if (_hasCloseOk)
             {
                 _deadline.Change(EndSessionMs, Timeout.Infinite);
             }

@@ -10,6 +10,7 @@ namespace RaftMQ.Broker.Security;
 /// <summary>Authenticates clients.</summary>
 internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Passwords passwords, TimeProvider clock)
 {
+    private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
     private static readonly PartitionedRateLimiter<IPAddress> _turns = PartitionedRateLimiter.Create<IPAddress, IPAddress>(
@@ -102,6 +103,11 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         await _failures.WaitForOpenGuessesAsync(shown.Address, name, cancellation);
         User? user = accounts.Latest.FindUser(name);
         bool? isRight = passwords.IsVerified(user, password);
+        if (isRight != true && IsKnownFailure(shown, passwords.FingerprintOf(name, user, password)))
+        {
+            throw Refused(WrongPassword);
+        }
+
         if (isRight != true)
         {
             user = await VerifyGuessAsync(shown, name, user, password, isKnownAsWrong: isRight == false);
@@ -110,6 +116,10 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
         _failures.RecordSuccess(shown.Address, name);
         return new Login(name, LoginMethod.Password) { PasswordVersion = user!.PasswordVersion };
     }
+
+    /// <summary>A repeated failure is never blocked, so it must cost neither a hash nor a read from the cluster.</summary>
+    private bool IsKnownFailure(Credentials shown, UInt128 fingerprint) =>
+        accounts.IsRecent && _failures.HasFailed(shown.Address, fingerprint);
 
     /// <summary>
     /// Verifies a password that did not match the cache. Known and unknown user names are treated in the same way. The method
@@ -133,7 +143,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(shown.Address));
             isWrong = _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password))
                 || !await passwords.VerifyAsync(user, password);
-            return isWrong ? throw Refused("the user or the password is wrong") : user!;
+            return isWrong ? throw Refused(WrongPassword) : user!;
         }
         finally
         {
@@ -163,8 +173,8 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             _failures.RequireNotBlocked(shown.Address, null);
         }
 
-        // A wrong token never becomes right, so its repetition needs no read. The user of a certificate or JWT may be new.
-        if (login is null ? named is not null || !_failures.HasFailed(shown.Address, Fingerprint()) : !MayUseLatest(shown))
+        bool needsRead = login is null ? !IsKnownFailure(shown, Fingerprint()) : !MayUseLatest(shown);
+        if (needsRead)
         {
             login = FindIn(await ReadAsync(shown, cancellation));
         }

@@ -106,6 +106,7 @@ internal sealed class NodeRoutes(HttpService service)
             ["node"] = NameOf(each.Node),
             ["description"] = "RabbitMQ Management",
             ["path"] = "/",
+            ["protocol"] = ProtocolOf(each.Port),
             ["ip"] = each.Port.Address,
             ["port"] = $"{each.Port.Port}",
             ["ssl_opts"] = new JsonArray(),

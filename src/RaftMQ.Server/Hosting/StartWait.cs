@@ -6,7 +6,7 @@ using RaftMQ.Server.Security;
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>
-/// Retries the start of a node while a listen address is not available, or a certificate is not valid yet. When a machine boots,
+/// Retries the start of a node while a listen address is not available, or a certificate is not valid now. When a machine boots,
 /// the name service, the network and the time synchronisation may start later than the node. Another process may use the port for
 /// a short time.
 /// </summary>
@@ -53,7 +53,7 @@ internal static partial class StartWait
     {
         if (failure.ExitCode != ExitCode.AddressUnavailable)
         {
-            return failure.Data[nameof(TlsFolderException.IsEarly)] is true ? failure.Message : null;
+            return failure.Data[nameof(TlsFolderException.DependsOnClock)] is true ? failure.Message : null;
         }
 
         string key = failure.Data[nameof(Setting)] as string ?? ListenerKind.Client.Key;

@@ -40,7 +40,11 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
     {
         if (now > own.NotAfter)
         {
-            throw new TlsFolderException($"tls.crt has expired at {own.NotAfter.ToUniversalTime():u}; renew it");
+            throw new TlsFolderException(
+                $"tls.crt has expired at {own.NotAfter.ToUniversalTime():u}; renew it, or check the clock of this machine")
+            {
+                DependsOnClock = true,
+            };
         }
 
         RequireBegun(own, "tls.crt", now);
@@ -53,7 +57,7 @@ internal sealed record CertificateSet(SslStreamCertificateContext Own, TrustedAu
             throw new TlsFolderException(
                 $"{name} is not valid before {certificate.NotBefore.ToUniversalTime():u}; check the clock of this machine")
             {
-                IsEarly = true,
+                DependsOnClock = true,
             };
         }
     }

@@ -77,7 +77,7 @@ internal sealed class NodeCertificates : IAsyncDisposable
         {
             throw new CommandFailedException(ExitCode.Configuration, $"the TLS folder {folder}: {problem.Message}")
             {
-                Data = { [nameof(problem.IsEarly)] = problem.IsEarly },
+                Data = { [nameof(problem.DependsOnClock)] = problem.DependsOnClock },
             };
         }
     }

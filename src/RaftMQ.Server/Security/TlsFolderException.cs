@@ -7,6 +7,6 @@ internal sealed class TlsFolderException(string message) : Exception(message)
     /// <summary>Whether another program has locked a file while writing.</summary>
     public bool IsLocked { get; init; }
 
-    /// <summary>Whether a certificate is not valid yet. The clock of a machine may be behind until it is synchronised.</summary>
-    public bool IsEarly { get; init; }
+    /// <summary>Whether a certificate is not valid now. The clock of a machine may be wrong until it is synchronised.</summary>
+    public bool DependsOnClock { get; init; }
 }

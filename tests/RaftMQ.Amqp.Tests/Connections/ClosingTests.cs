@@ -43,6 +43,7 @@ public sealed class ClosingTests
     [InlineData("a missing virtual host")]
     [InlineData("a stop during the handshake")]
     [InlineData("an operator while the cluster hangs")]
+    [InlineData("a cut-off while a method waits")]
     public async Task The_node_closes_the_socket_when_the_client_has_replied_to_its_close(string cause)
     {
         await using AmqpCluster cluster = await AmqpCluster.StartAsync(
@@ -68,6 +69,15 @@ public sealed class ClosingTests
                 await client.ReadAsync(AmqpMethod.ChannelOpenOk);
                 cluster.Queues.Pause = cause == "an operator" ? Task.CompletedTask : pause.Task;
                 cluster.Clients.All[0].Close(cause);
+                break;
+            case "a cut-off while a method waits":
+                await client.ReadAsync(AmqpMethod.ChannelOpenOk);
+                cluster.Queues.Pause = pause.Task;
+                frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "b", (byte)0, default(FieldTable));
+                await client.SendAsync(frames.Written);
+                frames.Clear();
+                await TestCluster.EventuallyAsync(() => cluster.Queues.Submitted.Contains(OperationKind.DeclareQueue));
+                cluster.Queues.Status.Serving!.End();
                 break;
         }
 

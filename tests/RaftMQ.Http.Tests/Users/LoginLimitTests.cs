@@ -71,6 +71,10 @@ public sealed class LoginLimitTests
 
         results.ShouldAllBe(result => result == Refused);
         (await node.TryAsync("192.0.2.0", "admin", Password)).ShouldBe("ok");
+
+        // A further repetition does not even read from the cluster.
+        node.Http.Node.Prescribed = new(Replica.Requests.RequestOutcome.NoLeader, null);
+        (await node.TryAsync("192.0.2.0", user, secret)).ShouldBe(Refused);
     }
 
     [Fact]
