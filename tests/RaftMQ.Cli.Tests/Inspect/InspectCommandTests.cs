@@ -49,7 +49,7 @@ public sealed class InspectCommandTests : IDisposable
         code.ShouldBe(0);
         output.Split('\n')[..7].ShouldBe([
             "     index    term  kind        time                          bytes  what",
-            "         2       1  command     2023-11-14 22:13:20.002Z         31  batch 1 of run 1: declare-queue \"orders\"",
+            "         2       1  command     2023-11-14 22:13:20.002Z         39  batch 1 of run 1: declare-queue \"orders\"",
             "         3       1  command     2023-11-14 22:13:20.003Z         35  batch 2 of run 1: "
             + "publish \"orders\" with an idempotency key",
             "         4       1  command     2023-11-14 22:13:20.004Z         32  batch 3 of run 1: publish \"orders\"",
@@ -65,7 +65,7 @@ public sealed class InspectCommandTests : IDisposable
 
         output.Split('\n')[1]
             .ShouldEndWith(
-                "bootstrap   2023-11-14 22:13:20.001Z         95  cluster 000000000000000000000000000000c1 created by node 1; "
+                "bootstrap   2023-11-14 22:13:20.001Z        111  cluster 000000000000000000000000000000c1 created by node 1; "
                 + "members 1/7");
     }
 
