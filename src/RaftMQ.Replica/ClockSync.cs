@@ -18,6 +18,11 @@ internal sealed class ClockSync(ReplicaContext context)
     private const ulong LatestMs = Message.MaxTimeMs;
 
     private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _reports = [];
+
+    /// <summary>
+    /// The reports that wait for the next reading of the clock. The last reading may be old, and would make them look too old.
+    /// </summary>
+    private readonly Dictionary<NodeId, StatusReport> _arrived = [];
     private Term _servingTerm;
     private long _tickedMs;
 
@@ -34,7 +39,7 @@ internal sealed class ClockSync(ReplicaContext context)
 
     public void OnReport(StatusReport report)
     {
-        _reports[report.From.Node] = (report, context.NowMs);
+        _arrived[report.From.Node] = report;
         if (report.From == context.Core.Leader && report.LogTimeMs is { } timeMs)
         {
             context.Clock.Follow(Math.Max(timeMs, context.Core.Log.LastTime.Milliseconds));
@@ -57,6 +62,13 @@ internal sealed class ClockSync(ReplicaContext context)
 
     public void OnTick()
     {
+        foreach ((NodeId node, StatusReport report) in _arrived)
+        {
+            _reports[node] = (report, context.NowMs);
+        }
+
+        _arrived.Clear();
+
         // A process that was paused for this long has lost its clients, as in an outage.
         ServingSinceMs = context.NowMs - _tickedMs >= context.Options.CutOffMilliseconds ? NowMs : ServingSinceMs;
         _tickedMs = context.NowMs;

@@ -1,6 +1,7 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Events;
+using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Replica.Tests;
@@ -103,6 +104,33 @@ public sealed class ClockSyncTests
         Restart(downSeconds: 4);
 
         (Leader.Now.Milliseconds - TrueDateMs).ShouldBeInRange(-ErrorMs, 0);
+    }
+
+    [Fact]
+    public void A_leader_whose_ticks_are_late_does_not_take_a_report_for_older_than_it_is()
+    {
+        Start(nodes: 3);
+        TestNode leader = _cluster.Leader!;
+        Array.ForEach([.. _cluster.Nodes], node => node.WallAheadMs = HourMs);
+        leader.WallAheadMs = YearMs;
+
+        // The leader gets each report before a tick that is 100 ms late, as on a busy machine.
+        _cluster.Changes = message => message is StatusReport && message.To.Node.Value == leader.Id ? [] : [message];
+        for (int round = 0; round < 50; round++)
+        {
+            leader.IsPaused = true;
+            _cluster.Pass(10);
+            foreach (TestNode node in _cluster.Nodes.Where(node => node != leader))
+            {
+                var report = new StatusReport(node.Replica.Identity.Server, Leader.Identity.Server, node.Clocks.WallMs);
+                leader.Handle(new PeerMessageInput(Leader.Identity.Cluster, report));
+            }
+
+            leader.IsPaused = false;
+            _cluster.Pass(40);
+        }
+
+        (DateMs - TrueDateMs).ShouldBeInRange(HourMs - ErrorMs, HourMs);
     }
 
     [Fact]
