@@ -152,7 +152,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             else
             {
                 engine.Record("ends a virtual host");
-                engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host);
+                engine.Policies.All = engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host);
                 VirtualHosts.RemoveAll(each => each.Id == host);
             }
         }

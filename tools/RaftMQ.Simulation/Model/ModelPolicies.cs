@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.RegularExpressions;
 using RaftMQ.Queues;
@@ -9,7 +10,7 @@ namespace RaftMQ.Simulation.Model;
 /// <summary>Policies, and the settings that they give to queues.</summary>
 internal sealed class ModelPolicies(ModelEngine engine)
 {
-    public List<Policy> All { get; } = [];
+    public ImmutableList<Policy> All { get; set; } = [];
 
     /// <summary>The policy or the operator policy that applies to a queue, or null.</summary>
     public Policy? Of(ModelQueue queue, bool isOperator = false) =>
@@ -80,8 +81,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
         long[] expiries = [.. engine.Queues.Select(queue => queue.Settings.ExpiresUnusedMs)];
         bool isOperator = (former ?? next)!.IsOperator;
         List<ModelQueue> before = engine.Queues.FindAll(queue => Has(queue, former));
-        All.RemoveAll(policy => ReferenceEquals(policy, former));
-        All.AddRange(next is null ? [] : [next]);
+        All = All.RemoveAll(policy => ReferenceEquals(policy, former)).AddRange(next is null ? [] : [next]);
         engine.Queues.FindAll(queue => before.Contains(queue) || Has(queue, next)).ForEach(engine.MarkChanged);
         foreach ((ModelQueue each, long expiryMs) in engine.Queues.Zip(expiries))
         {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 
@@ -10,6 +11,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 {
     /// <summary>How many messages have left a quorum queue for the first time, since the last purge.</summary>
     private int _newDepartures;
+    private (ImmutableList<Policy> Policies, QueueSettings Settings)? _settings;
 
     public uint Id { get; } = id;
 
@@ -20,10 +22,21 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     public ulong Owner { get; } = owner;
 
     /// <summary>The type and arguments of the queue, including later changes.</summary>
-    public QueueDeclaration Declaration { get; set; } = declaration.Declaration;
+    public QueueDeclaration Declaration { get; set => (field, _settings) = (value, null); } = declaration.Declaration;
 
-    /// <summary>The effective settings, including policies.</summary>
-    public QueueSettings Settings => engine.Policies.SettingsOf(this);
+    /// <summary>The effective settings, including policies. They are cached, because rules read them for every message.</summary>
+    public QueueSettings Settings
+    {
+        get
+        {
+            if (_settings is not { } known || !ReferenceEquals(known.Policies, engine.Policies.All))
+            {
+                _settings = known = (engine.Policies.All, engine.Policies.SettingsOf(this));
+            }
+
+            return known.Settings;
+        }
+    }
 
     /// <summary>The messages, in order of position.</summary>
     public List<ModelMessage> Messages { get; } = [];
