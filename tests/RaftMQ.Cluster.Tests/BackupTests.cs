@@ -50,7 +50,7 @@ public sealed class BackupTests : IDisposable
         restored.Start(1);
         NodeClient node = await restored.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe((await leader.ReportAsync())!.Cluster);
-        (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
+        await MixedState.ShouldBeRestoredAsync(node, mixed);
         for (int i = 30; i < 100; i++)
         {
             (await node.PopAsync("orders")).Message.ShouldBe(MessageOf(i));

@@ -47,7 +47,7 @@ public sealed class MajorityLostTests
         recovered.Start(1);
         NodeClient node = await recovered.LeaderAsync();
         (await node.ReportAsync())!.Cluster.ShouldNotBe(old);
-        (await MixedState.DescribeAsync(node)).ShouldBe(mixed);
+        await MixedState.ShouldBeRestoredAsync(node, mixed);
 
         // The recovered cluster can grow, and the new node returns half of the messages.
         recovered.Start(2);

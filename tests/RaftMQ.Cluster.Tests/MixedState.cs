@@ -44,8 +44,16 @@ internal static class MixedState
         return await DescribeAsync(node);
     }
 
+    /// <summary>Checks that a restored cluster has the state, and that its stream continues far after the old offsets.</summary>
+    public static async Task ShouldBeRestoredAsync(NodeClient node, string created)
+    {
+        long next = JsonElement.Parse(await SendAsync(node, HttpMethod.Get, "queues/log?")).GetProperty("nextOffset").GetInt64();
+        next.ShouldBeGreaterThan(1L << 40);
+        (await DescribeAsync(node)).Replace($"{next}", "4", StringComparison.Ordinal).ShouldBe(created);
+    }
+
     /// <summary>Repeats the publish, which changes nothing if its key is known, and reads everything.</summary>
-    public static async Task<string> DescribeAsync(NodeClient node)
+    private static async Task<string> DescribeAsync(NodeClient node)
     {
         await PublishAsync(node);
         return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))))
