@@ -6,7 +6,7 @@ namespace RaftMQ.Client;
 
 // The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail. A
 // change is retried while there is no leader or its outcome is unknown.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>
     /// The timeout of one attempt to change the cluster. It is longer than the ten seconds that a node waits by default, and
@@ -182,7 +182,7 @@ public sealed partial class ApiClient
 }
 
 /// <summary>A time limit that several steps share. The time runs from the creation of the deadline.</summary>
-public sealed record Deadline(int Seconds)
+internal sealed record Deadline(int Seconds)
 {
     private readonly long _began = Stopwatch.GetTimestamp();
 

@@ -6,7 +6,7 @@ using static RaftMQ.Client.ApiRequest;
 namespace RaftMQ.Client;
 
 // Definitions files. These requests belong to the management API, which every client port serves.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>The timeout of an import or an export. A file may have a few hundred thousand items.</summary>
     private static readonly TimeSpan DefinitionsTimeout = TimeSpan.FromMinutes(10);

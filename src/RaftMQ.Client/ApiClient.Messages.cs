@@ -5,7 +5,7 @@ using static RaftMQ.Client.ApiRequest;
 namespace RaftMQ.Client;
 
 // Publishing, receiving and settling.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>Publishes one message. An idempotency key makes retries safe.</summary>
     public Task<ApiReply<PublishResponse>> PublishAsync(
@@ -30,7 +30,12 @@ public sealed partial class ApiClient
     /// </summary>
     public Task<ApiReply<ReceiveResponse>> ReceiveAsync(
         string queue, ReceiveMessagesRequest request, CancellationToken cancellation) =>
-        SendAsync<ReceiveResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/receive", ApiJson.Utf8(request)), cancellation);
+        SendAsync<ReceiveResponse>(
+            new(HttpMethod.Post, $"queues/{Segment(queue)}/receive", ApiJson.Utf8(request))
+            {
+                Timeout = RequestTimeout + TimeSpan.FromMilliseconds(request.WaitMs),
+            },
+            cancellation);
 
     /// <summary>
     /// Settles received messages. If a receipt is stale, the request fails, and the result of each message is in
@@ -38,7 +43,15 @@ public sealed partial class ApiClient
     /// </summary>
     public Task<ApiReply<SettleResponse>> SettleAsync(
         string queue, SettleMessagesRequest request, CancellationToken cancellation) =>
-        SendAsync<SettleResponse>(new(HttpMethod.Post, $"queues/{Segment(queue)}/settle", ApiJson.Utf8(request)), cancellation);
+        SendAsync<SettleResponse>(
+            new(HttpMethod.Post, $"queues/{Segment(queue)}/settle", ApiJson.Utf8(request))
+            {
+                // An extension must reach another node before the lease ends, even if the current node is silent.
+                Timeout = request.VisibilityTimeoutMs is { } leaseMs
+                    ? TimeSpan.FromMilliseconds(Math.Min(Math.Max(leaseMs / 3, 1_000), RequestTimeout.TotalMilliseconds))
+                    : null,
+            },
+            cancellation);
 
     /// <summary>
     /// Reads the first messages that are in the given state, such as ready or parked. The queue does not change.
@@ -75,7 +88,7 @@ public sealed partial class ApiClient
 }
 
 /// <summary>The queue or the exchange to which messages are published.</summary>
-public sealed class Destination
+internal sealed class Destination
 {
     private Destination(string path) => Path = path;
 

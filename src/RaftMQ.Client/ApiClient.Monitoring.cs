@@ -4,7 +4,7 @@ using static RaftMQ.Client.ApiRequest;
 namespace RaftMQ.Client;
 
 // The overview and the connections of all nodes.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>The index of the node that has sent the last overview.</summary>
     private int _overviewNode;
@@ -17,7 +17,7 @@ public sealed partial class ApiClient
         for (int tried = 0; tried < nodes.Count; tried++, _overviewNode = (_overviewNode + 1) % nodes.Count)
         {
             Uri node = nodes[_overviewNode];
-            TimeSpan timeout = TimeoutOf(isLastChance: _responded.Count == 0 && tried == nodes.Count - 1);
+            TimeSpan timeout = TimeoutOf(isLastChance: _responded.IsEmpty && tried == nodes.Count - 1);
             ApiReply reply = await SendOnceAsync(node, new(HttpMethod.Get, "overview") { Timeout = timeout }, cancellation);
             if (reply.Kind is ReplyKind.Done or ReplyKind.Refused)
             {

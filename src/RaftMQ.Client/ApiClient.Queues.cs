@@ -6,7 +6,7 @@ using static RaftMQ.Client.ApiRequest;
 namespace RaftMQ.Client;
 
 // Queues, exchanges, bindings and policies. Settings are JSON objects, because the node checks their names and values.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     private const int PageSize = 1_000;
 

@@ -5,7 +5,7 @@ using static RaftMQ.Client.ApiRequest;
 namespace RaftMQ.Client;
 
 // Reading streams, and the stored offsets of their readers.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>Reads messages of a stream. Neither the stream nor a stored offset changes.</summary>
     public Task<ApiReply<ReadStreamResponse>> ReadStreamAsync(

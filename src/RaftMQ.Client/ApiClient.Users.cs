@@ -5,7 +5,7 @@ namespace RaftMQ.Client;
 
 // Users, tokens and virtual hosts. Changes of users and tokens have no idempotency key, so each method says how it handles an
 // unknown outcome.
-public sealed partial class ApiClient
+internal sealed partial class ApiClient
 {
     /// <summary>Lists the stored users with their permissions.</summary>
     public Task<ApiReply<UserListResponse>> ListUsersAsync(CancellationToken cancellation) =>

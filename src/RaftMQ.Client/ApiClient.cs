@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
@@ -9,14 +9,15 @@ namespace RaftMQ.Client;
 
 /// <summary>
 /// The client of <c>/v1</c>. It retries a request while the cluster is not ready, for example during an election. This file sends
-/// and retries; the other parts have one method for each request. An instance serves one caller at a time.
+/// and retries; the other parts have one method for each request. <see cref="SendAsync"/> is thread-safe. The overview
+/// and the requests about the cluster serve one caller at a time.
 /// </summary>
 /// <param name="nodes">
 /// The client addresses of one or more nodes. Requests go to the node of <see cref="ChooseNodeAsync"/>. The overview and the
-/// requests about the cluster also fail over later.
+/// requests about the cluster also fail over later. For other requests, see <see cref="FailsOver"/>.
 /// </param>
 /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
-public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
+internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
     : IDisposable
 {
     /// <summary>The maximum time for which a request is retried. An election takes far less.</summary>
@@ -27,9 +28,29 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     private readonly Dictionary<string, HttpClient> _httpByScheme = [];
 
     /// <summary>The nodes that have responded at least once. Only requests to these nodes are retried.</summary>
-    private readonly HashSet<Uri> _responded = [];
+    private readonly ConcurrentDictionary<Uri, bool> _responded = [];
 
     private Uri? _chosen = nodes is [var only] ? only : null;
+
+    /// <summary>With <see cref="FailsOver"/>: the index of the node that gets the next attempt.</summary>
+    private int _currentNode;
+
+    private bool _isDisposed;
+
+    /// <summary>
+    /// Whether a failed attempt is retried on the next node, even if no node has ever responded. An application needs this. A
+    /// command stays with one node, and reports a wrong address at once.
+    /// </summary>
+    public bool FailsOver { get; init; }
+
+    /// <summary>How long a request is retried. With <see cref="FailsOver"/>, the time runs from the first failure.</summary>
+    public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(MaxRetrySeconds);
+
+    /// <summary>The default timeout of one attempt. A minute is enough for a purge of many messages.</summary>
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>The clock of the retries. The timeout of one attempt is about the network, and so uses the real time.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>The virtual host of all requests; null for the default virtual host.</summary>
     public string? VirtualHost { get; init; }
@@ -62,15 +83,19 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             report(reply.Status is null ? reply.Problem : $"{AuthorityOf(nodes[i])} is not ready");
         }
 
-        return _chosen ??= nodes.FirstOrDefault(_responded.Contains) ?? nodes[0];
+        return _chosen ??= nodes.FirstOrDefault(_responded.ContainsKey) ?? nodes[0];
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (HttpClient http in _httpByScheme.Values)
+        lock (_httpByScheme)
         {
-            http.Dispose();
+            _isDisposed = true;
+            foreach (HttpClient http in _httpByScheme.Values)
+            {
+                http.Dispose();
+            }
         }
     }
 
@@ -78,27 +103,36 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
     internal async Task<ApiReply<T>> SendAsync<T>(ApiRequest request, CancellationToken cancellation)
         where T : class
     {
+        long? began = null;
+        if (FailsOver)
+        {
+            return new ApiReply<T>(await RetryAsync(
+                () => SendToCurrentNodeAsync(request, cancellation), MayRetry, (int)RetryTimeout.TotalSeconds, cancellation));
+        }
+
         Uri node = await ChooseNodeAsync(cancellation);
-        long began = Stopwatch.GetTimestamp();
+        began = Clock.GetTimestamp();
         return new ApiReply<T>(await RetryAsync(
             async () => WithAdvice(await SendOnceAsync(node, request, cancellation), node),
-            reply => (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent) && _responded.Contains(node)
-                && (Stopwatch.GetElapsedTime(began) + RetryInterval).TotalSeconds <= MaxRetrySeconds,
-            MaxRetrySeconds, cancellation));
+            reply => _responded.ContainsKey(node) && MayRetry(reply), (int)RetryTimeout.TotalSeconds, cancellation));
+
+        bool MayRetry(ApiReply reply) => (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent)
+            && Clock.GetElapsedTime(began ??= Clock.GetTimestamp()) + RetryInterval <= RetryTimeout;
     }
 
     /// <summary>Sends a request once. Every failure, except for the cancellation, becomes a reply.</summary>
     internal async Task<ApiReply> SendOnceAsync(Uri node, ApiRequest request, CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(request.Timeout);
+        TimeSpan timeout = request.Timeout ?? RequestTimeout;
+        limit.CancelAfter(timeout);
         try
         {
             using HttpRequestMessage message = MessageOf(node, request);
             using HttpResponseMessage response =
                 await HttpOf(node).SendAsync(message, HttpCompletionOption.ResponseHeadersRead, limit.Token);
             await response.Content.LoadIntoBufferAsync(request.MaxResponseBytes, limit.Token);
-            _responded.Add(node);
+            _responded.TryAdd(node, true);
             JsonElement body = ApiJson.Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
             return ApiReply.Of(response, body, AuthorityOf(node));
         }
@@ -116,7 +150,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return limit.IsCancellationRequested
-                ? NoResponse(node, wasSent: true, $"no response within {request.Timeout.TotalSeconds} s")
+                ? NoResponse(node, wasSent: true, $"no response within {timeout.TotalSeconds} s")
                     with
                 { HasTimedOut = true }
                 : NoResponse(node, wasSent: false, ConnectionText.TimeoutOf(credentials));
@@ -138,7 +172,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation)
     {
         bool followsUnknown = false;
-        for (bool isFirst = true; ; isFirst = false)
+        for (int attempts = 1; ; attempts++)
         {
             ApiReply reply = await attempt();
             if (reply.Kind is ReplyKind.Done or ReplyKind.Refused || !mayRetry(reply))
@@ -147,13 +181,37 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
             }
 
             followsUnknown |= reply.Kind == ReplyKind.Unknown;
-            if (isFirst)
+            if (attempts == 1)
             {
                 report($"{reply.Problem} ; repeating it for {seconds} s at most");
             }
 
-            await Task.Delay(RetryInterval, cancellation);
+            // A fail-over tries every node before it pauses.
+            if (!FailsOver || attempts % nodes.Count == 0)
+            {
+                await Task.Delay(RetryInterval, Clock, cancellation);
+            }
         }
+    }
+
+    /// <summary>Sends a request once. If the node cannot serve the request, all callers go on with the next node.</summary>
+    private async Task<ApiReply> SendToCurrentNodeAsync(ApiRequest request, CancellationToken cancellation)
+    {
+        int index = Volatile.Read(ref _currentNode);
+        ApiReply reply = await SendOnceAsync(nodes[index], request, cancellation);
+        if (reply is { Status: >= HttpStatusCode.BadGateway and <= HttpStatusCode.GatewayTimeout, Error: null or { Code: null } })
+        {
+            // A load balancer has responded in place of a node that has failed.
+            reply = reply with { Kind = ReplyKind.Unknown };
+        }
+
+        if (reply.Kind is ReplyKind.Unavailable or ReplyKind.Unknown)
+        {
+            // Concurrent requests that fail on the same node advance the index only once.
+            Interlocked.CompareExchange(ref _currentNode, (index + 1) % nodes.Count, index);
+        }
+
+        return reply;
     }
 
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>
@@ -171,7 +229,7 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
 
         // The node has responded before, so its address and scheme are right. Replace the error text, which would tell the user
         // to check the address and the scheme.
-        if (reply is { Kind: ReplyKind.Unknown, HasTimedOut: false } && _responded.Contains(node))
+        if (reply is { Kind: ReplyKind.Unknown, HasTimedOut: false } && _responded.ContainsKey(node))
         {
             reply = NoResponse(node, wasSent: true, "the connection ended early");
         }
@@ -180,8 +238,14 @@ public sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredential
         return reply with { Problem = $"{reply.Problem}; {start}or {Advice}" };
     }
 
-    private HttpClient HttpOf(Uri node) =>
-        _httpByScheme.GetValueOrDefault(node.Scheme) ?? (_httpByScheme[node.Scheme] = credentials.CreateClient(node));
+    private HttpClient HttpOf(Uri node)
+    {
+        lock (_httpByScheme)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, typeof(RaftMQClient));
+            return _httpByScheme.GetValueOrDefault(node.Scheme) ?? (_httpByScheme[node.Scheme] = credentials.CreateClient(node));
+        }
+    }
 
     private HttpRequestMessage MessageOf(Uri node, ApiRequest request)
     {

@@ -8,7 +8,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client;
 
 /// <summary>Writes and reads the JSON of the API.</summary>
-public static class ApiJson
+internal static class ApiJson
 {
     /// <summary>The writer options. They escape few characters, because a message may consist mostly of non-ASCII text.</summary>
     internal static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

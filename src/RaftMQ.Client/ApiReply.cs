@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client;
 
 /// <summary>The outcome of a request.</summary>
-public enum ReplyKind
+internal enum ReplyKind
 {
     /// <summary>The request was executed.</summary>
     Done,
@@ -23,7 +23,7 @@ public enum ReplyKind
 /// <summary>The response to a request, or the reason why there is no response.</summary>
 /// <param name="Json">The body as the node has sent it; <see cref="JsonValueKind.Undefined"/> if the body was not JSON.</param>
 /// <param name="Problem">What happened and what to do, in one line; empty after a success.</param>
-public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
+internal record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
 {
     /// <summary>The error in the body; null if the body has no error.</summary>
     public ProblemResponse? Error { get; private init; }
@@ -92,7 +92,7 @@ public record ApiReply(ReplyKind Kind, JsonElement Json, string Problem = "")
 }
 
 /// <summary>A reply whose body, after a success, is a record of RaftMQ.Contracts.</summary>
-public sealed record ApiReply<T> : ApiReply
+internal sealed record ApiReply<T> : ApiReply
     where T : class
 {
     internal ApiReply(ApiReply reply)

@@ -16,8 +16,8 @@ internal sealed record ApiRequest(HttpMethod Method, string Path, ReadOnlyMemory
     /// <summary>Whether the request may be retried after an unknown outcome.</summary>
     public bool IsIdempotent { get; init; } = true;
 
-    /// <summary>The timeout of one attempt. The default is enough for a purge of many messages.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
+    /// <summary>The timeout of one attempt. The default is <see cref="ApiClient.RequestTimeout"/>.</summary>
+    public TimeSpan? Timeout { get; init; }
 
     /// <summary>Whether <see cref="Path"/> is below <c>/api/</c> instead, and includes the virtual host.</summary>
     public bool IsManagement { get; init; }

@@ -3,7 +3,7 @@ using RaftMQ.Client.Login;
 namespace RaftMQ.Client;
 
 /// <summary>Says why a node has not responded to a request.</summary>
-public static class ConnectionText
+internal static class ConnectionText
 {
     private const string Question = "is it the address for clients?";
 

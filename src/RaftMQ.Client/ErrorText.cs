@@ -4,7 +4,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client;
 
 /// <summary>The errors of a node (RFC 9457) as one line for the terminal.</summary>
-public static partial class ErrorText
+internal static partial class ErrorText
 {
     private const int MaxCharacters = 1_000;
 

@@ -8,7 +8,7 @@ namespace RaftMQ.Client;
 /// <summary>The leader, or another node of the cluster if there is no reachable leader.</summary>
 /// <param name="Url">The address at which the node has responded.</param>
 /// <param name="Leader">The address of the leader that the node names; null if the node names no leader.</param>
-public sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
+internal sealed record FoundNode(ClusterReport Report, Uri Url, Uri? Leader)
 {
     /// <summary>Why the leader could not be reached; null if the leader was reached, or if there is no leader.</summary>
     public string? Unreached { get; init; }

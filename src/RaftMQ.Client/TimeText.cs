@@ -3,7 +3,7 @@ using System.Globalization;
 namespace RaftMQ.Client;
 
 /// <summary>Formats times as text, in UTC.</summary>
-public static class TimeText
+internal static class TimeText
 {
     /// <summary>For example <c>2027-03-25 10:00:00 UTC</c>.</summary>
     public static string Of(DateTimeOffset time) =>

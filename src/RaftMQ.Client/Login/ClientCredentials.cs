@@ -7,7 +7,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>The login of a command, and the certificate authorities that the command trusts.</summary>
-public sealed class ClientCredentials
+internal sealed class ClientCredentials
 {
     /// <summary>No login. The authorities of the system are trusted.</summary>
     public static ClientCredentials None { get; } = new();
@@ -26,6 +26,9 @@ public sealed class ClientCredentials
 
     /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
     public bool AllowsInsecure { get; init; }
+
+    /// <summary>Whether a refused login gets advice for the command line. Otherwise the caller gets the node's error.</summary>
+    public bool ExplainsRefusedLogin { get; init; } = true;
 
     /// <summary>The connect timeout. It includes the TLS handshake, which takes seconds on a busy machine.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(20);

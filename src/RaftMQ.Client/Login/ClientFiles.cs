@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>Reads the certificates of a client from PEM files.</summary>
-public static class ClientFiles
+internal static class ClientFiles
 {
     /// <summary>
     /// The maximum size of a PEM file. The certificates of all public authorities together need a quarter of this size.

@@ -5,7 +5,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Client.Login;
 
 /// <summary>The environment variables of the commands that talk to a node.</summary>
-public static class ClientVariables
+internal static class ClientVariables
 {
     /// <summary>The client addresses of nodes, separated by commas.</summary>
     public const string Url = "RAFTMQ_URL";

@@ -3,7 +3,7 @@ using System.Text;
 namespace RaftMQ.Client.Login;
 
 /// <summary>Asks for a password on the terminal, without echo.</summary>
-public static class PasswordPrompt
+internal static class PasswordPrompt
 {
     private const int MaxCharacters = 1_024;
     private const char EndOfInput = '\u0004';
