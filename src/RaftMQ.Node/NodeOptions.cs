@@ -50,6 +50,9 @@ public sealed record NodeOptions
     /// <summary>The clock of <see cref="RaftNode.Threads"/>. It has no effect on the work of the node.</summary>
     public TimeProvider LoadClock { get; init; } = TimeProvider.System;
 
+    /// <summary>The source of the replica's dates. Its timestamps and timers are not used.</summary>
+    public TimeProvider WallClock { get; init; } = TimeProvider.System;
+
     /// <summary>
     /// Returns the settings for opening the log. Recovery loads only a small tail: its entries are old, and the open folder keeps
     /// them in memory until the replica ends.

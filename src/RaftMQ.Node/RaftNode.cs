@@ -204,22 +204,14 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <summary>Stops the node. Requests in flight still get their results. Stopping takes about three seconds at most.</summary>
     /// <param name="handOver">Whether a leader first transfers its leadership to another node.</param>
-    public async Task StopAsync(bool handOver)
-    {
-        if (Interlocked.Exchange(ref _stopRequested, 1) == 0)
-        {
-            if (_isStarted)
-            {
-                _inbox.Post(new StopInput(handOver));
-            }
-            else
-            {
-                End(new NodeEnd(NodeEndReason.Stopped, "stopped"));
-            }
-        }
+    public Task StopAsync(bool handOver) => StopAsync(new StopInput(handOver));
 
-        await Completion.ConfigureAwait(false);
-    }
+    /// <summary>Stops the node after its current turn, as a crash would. The outcome of requests in flight is unknown.</summary>
+    public Task KillAsync() => StopAsync(ReplicaHost.Kill);
+
+    /// <inheritdoc cref="SkipTimeInput"/>
+    /// <remarks>Only a leader obeys. The method does not wait.</remarks>
+    public void SkipTime(long timeMs) => _inbox.Post(new SkipTimeInput(timeMs));
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync() => await StopAsync(handOver: false).ConfigureAwait(false);
@@ -259,6 +251,23 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         {
             _inbox.Post(new PeerMessageInput(cluster, message), bytes);
         }
+    }
+
+    private async Task StopAsync(StopInput stop)
+    {
+        if (Interlocked.Exchange(ref _stopRequested, 1) == 0)
+        {
+            if (_isStarted)
+            {
+                _inbox.Post(stop);
+            }
+            else
+            {
+                End(new NodeEnd(NodeEndReason.Stopped, "stopped"));
+            }
+        }
+
+        await Completion.ConfigureAwait(false);
     }
 
     /// <summary>Posts a request if it exceeds neither a limit nor the share of its virtual host.</summary>

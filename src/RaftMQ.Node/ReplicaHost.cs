@@ -36,7 +36,9 @@ internal sealed class ReplicaHost : IReplicaPorts
     private readonly QueueReplica _replica;
     private readonly StartProgress _progress;
     private readonly StageTimer _stages;
+    private readonly TimeProvider _wallClock;
     private Exception? _diskFailure;
+    private bool _isKilled;
     private IReadOnlyDictionary<NodeId, string>? _peers;
     private SpokenVersions _versions;
 
@@ -49,6 +51,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
     {
         _replies = replies;
+        _wallClock = options.WallClock;
         _files = files;
         _network = network;
         _logger = logger;
@@ -76,6 +79,9 @@ internal sealed class ReplicaHost : IReplicaPorts
         _replica.OnInput = OnInput;
         _versions = Versions;
     }
+
+    /// <summary>A stop that does not wait for the requests in flight.</summary>
+    public static StopInput Kill { get; } = new(HandOver: false);
 
     /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity => _replica.Identity;
@@ -134,7 +140,7 @@ internal sealed class ReplicaHost : IReplicaPorts
                 UpdateNetwork();
                 _progress.OnApplied(_replica.AppliedIndex, _replica.Core.Log.Last.Index);
                 _status.OnTurn(_replica, new DiskGauges(_log.Gauge, _disk.Gauge));
-                if (end is not null)
+                if (end is not null || _isKilled)
                 {
                     return EndOf(end);
                 }
@@ -158,6 +164,7 @@ internal sealed class ReplicaHost : IReplicaPorts
 
     private void OnInput(ReplicaInput input)
     {
+        _isKilled |= ReferenceEquals(input, Kill);
         _stages.OnInput(input);
         ReplicaCounters.Record(input);
     }
@@ -182,8 +189,8 @@ internal sealed class ReplicaHost : IReplicaPorts
         }
     }
 
-    private static NodeEnd? EndOf(ReplicaEnd end) =>
-        end.Reason == ReplicaEndReason.ClusterAbandoned ? null : new NodeEnd(NodeEndReason.Stopped, "stopped");
+    private static NodeEnd? EndOf(ReplicaEnd? end) =>
+        end?.Reason == ReplicaEndReason.ClusterAbandoned ? null : new NodeEnd(NodeEndReason.Stopped, "stopped");
 
     private NodeEnd EndOf(Exception failure) => failure switch
     {
@@ -235,7 +242,7 @@ internal sealed class ReplicaHost : IReplicaPorts
     /// <summary>The replica's monotonic clock, in milliseconds. The clock keeps running while the process is paused.</summary>
     public static long MonotonicMs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000);
 
-    private static long WallMs() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+    private long WallMs() => _wallClock.GetUtcNow().ToUnixTimeMilliseconds();
 
     bool IReplicaPorts.Send(PeerMessage message) => _network.TrySend(message);
 

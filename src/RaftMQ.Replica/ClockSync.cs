@@ -25,6 +25,7 @@ internal sealed class ClockSync(ReplicaContext context)
     private readonly Dictionary<NodeId, StatusReport> _arrived = [];
     private Term _servingTerm;
     private long _tickedMs;
+    private long _skippedToMs;
 
     /// <summary>The step that the wall clocks have made, and that the calendar does not have yet.</summary>
     private ClockStep? _seen;
@@ -35,6 +36,9 @@ internal sealed class ClockSync(ReplicaContext context)
     /// <summary>The step that belongs into the calendar. A short error of the clocks never gets that far.</summary>
     public ClockStep? DueStep => NowMs - _seen?.FromMs >= context.Options.ClockStepMilliseconds ? _seen : null;
 
+    /// <summary>Whether the leader needs an entry that advances time, even if nothing is due.</summary>
+    public bool WantsEntry => DueStep is not null || context.Machine.LastTimeMs < _skippedToMs;
+
     private long NowMs => context.Clock.Now.Milliseconds;
 
     public void OnReport(StatusReport report)
@@ -43,6 +47,16 @@ internal sealed class ClockSync(ReplicaContext context)
         if (report.From == context.Core.Leader && report.LogTimeMs is { } timeMs)
         {
             context.Clock.Follow(Math.Max(timeMs, context.Core.Log.LastTime.Milliseconds));
+        }
+    }
+
+    /// <inheritdoc cref="SkipTimeInput"/>
+    public void SkipTo(long timeMs)
+    {
+        if (context.MayPropose)
+        {
+            context.Clock.Set(Math.Max(NowMs, timeMs));
+            (_skippedToMs, _seen) = (NowMs, null);
         }
     }
 

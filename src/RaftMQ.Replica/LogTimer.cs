@@ -50,7 +50,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
         }
 
         var advance = new AdvanceTime { ServingSinceMs = clocks.ServingSinceMs, Step = clocks.DueStep };
-        bool isDue = isWanted || advance.Step is not null || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
+        bool isDue = isWanted || clocks.WantsEntry || context.Machine.NextAdvanceMs <= context.Clock.Now.Milliseconds;
         byte[]? entry = _wasTimeLast || !isDue ? headers.NextEntry() : null;
         bool isTime = entry is null && isDue;
         entry = isTime ? BatchWriter.Alone(advance) : entry;

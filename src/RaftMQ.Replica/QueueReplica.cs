@@ -162,9 +162,7 @@ public sealed class QueueReplica
     /// <summary>The configured members that this node cannot reach, while it has no data.</summary>
     public IReadOnlyList<NodeId> WaitingFor => _bootstrap.MissingMembers;
 
-    /// <summary>
-    /// Voters that returned with an empty folder, if the other voters cannot elect a leader. Never modified in place.
-    /// </summary>
+    /// <summary>Voters that returned with an empty folder, if the others cannot elect a leader. Never modified.</summary>
     public IReadOnlyList<NodeId> LostFolders => _membership.LostFolders;
 
     /// <summary>The cluster's version after the last applied entry; 0 before the first entry.</summary>
@@ -290,6 +288,9 @@ public sealed class QueueReplica
                 break;
             case ClockInput now:
                 _context.UpdateTime(now);
+                break;
+            case SkipTimeInput skip:
+                _clocks.SkipTo(skip.TimeMs);
                 break;
             case RequestGoneInput { Request: PendingChange change }:
                 _membership.Cancel(change);

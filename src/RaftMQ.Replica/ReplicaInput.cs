@@ -28,6 +28,10 @@ public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
+/// <summary>A test lets time pass. Log time jumps forward, and the leader appends an entry with the new time.</summary>
+/// <param name="TimeMs">The log time to reach. An earlier time has no effect.</param>
+public sealed record SkipTimeInput(long TimeMs) : ClientInput;
+
 /// <summary>The current time. The replica has no clock of its own.</summary>
 /// <param name="MonotonicMs">Milliseconds of a clock that never goes backwards.</param>
 /// <param name="WallMs">Unix milliseconds of the wall clock, which may jump.</param>

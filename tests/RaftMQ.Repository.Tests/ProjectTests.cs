@@ -27,6 +27,8 @@ public sealed partial class ProjectTests
             ["Client", "Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
         ["Cli"] =
             ["Server", "Client", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        ["Embedded"] =
+            ["Server", "Client", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
         ["Bench"] = ["Amqp", "Storage", "Queues", "Consensus"],
 
         // This project only starts the program. With shared code, both sides would have the same encoder bug, and hide it.

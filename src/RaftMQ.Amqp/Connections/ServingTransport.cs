@@ -62,6 +62,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
     private sealed class Listener : IConnectionListener
     {
         private readonly CancellationTokenSource _unbound = new();
+        private readonly CancellationTokenSource _disposed = new();
         private readonly Task _following;
 
         /// <summary>The port that was opened last.</summary>
@@ -103,6 +104,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
         public async ValueTask DisposeAsync()
         {
             await UnbindAsync();
+            await _disposed.CancelAsync();
             await _port.DisposeAsync();
         }
 
@@ -125,9 +127,9 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
             }
         }
 
-        private static async Task DisposeLaterAsync(IConnectionListener closed)
+        private async Task DisposeLaterAsync(IConnectionListener closed)
         {
-            await Task.Delay(BuffersInUse);
+            await Task.Delay(BuffersInUse, _disposed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await closed.DisposeAsync();
         }
     }

@@ -86,6 +86,9 @@ internal sealed record NodePlan
     /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
     public Action<IApplicationBuilder>? UsePages { get; init; }
 
+    /// <summary>Null if the node owns its process.</summary>
+    public IEmbedding? Embedding { get; init; }
+
     /// <summary>Whether an orderly stop deletes the data folder. This is a rule of the assignment.</summary>
     public bool RemoveDataAtStop { get; init; }
 

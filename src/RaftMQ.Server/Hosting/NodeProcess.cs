@@ -58,7 +58,8 @@ internal static partial class NodeProcess
         // The listeners start before the node, so that clients find the ports open while the log is being read.
         ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
         await using var node = new RaftNode(
-            plan.Node, network, nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
+            plan.Node, plan.Embedding?.Wrap(network) ?? network, nodeLogger,
+            happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         var connections = new ClientConnections(plan.Http);
         using var startup = new NodeStartup(plan, logger);
         var broker = new MessageBroker(node, AccessOptionsOf(plan, logger), logs.CreateLogger(AuditLog.Category))
@@ -75,7 +76,8 @@ internal static partial class NodeProcess
         using IDisposable? export = plan.Otlp is { } otlp ? OtlpExport.Start(otlp, plan.Node.Node, logger) : null;
         using IDisposable? metrics = plan.MetricsEnabled ? broker.StartMetrics(plan.RabbitMqMetrics) : null;
         using IDisposable history = broker.StartHistory(error => LogSampleFailed(logger, error));
-        var ports = new PortSecurity(plan, logger);
+        using var killed = new CancellationTokenSource();
+        var ports = new PortSecurity(plan, logger) { Killed = plan.Embedding is null ? default : killed.Token };
         SharedPort? shared = plan.Peers.Listen is null ? new SharedPort(connections, network.AcceptAsync, logger) : null;
         await using ClientListener listener = await ClientListener.StartAsync(
             plan.ListenersOf(Protocol.Http), connections, UseApi, logs, shared is null ? null : shared.Route, ports);
@@ -102,12 +104,12 @@ internal static partial class NodeProcess
 
         using StatusSocket? status = plan.StatusSocket is null ? null
             : StatusSocket.Open(plan.StatusSocket, () => LocalStatus.Of(broker.Monitor, plan.Listeners), logger);
-        IFileSystem files = OpenFolder(plan);
-        OwnerOnly.WarnIfShared(plan.DataFolder, logger);
+        IFileSystem files = plan.Embedding?.Disk ?? OpenFolder(plan, logger);
         await FolderWait.UntilFreeAsync(files, logger, stop);
         node.Start(files);
         broker.Peers.Connect(node.Inquiries.AskAsync);
         node.Inquiries.Responder = broker.Peers.RespondAsync;
+        plan.Embedding?.OnStarted(node, broker);
 
         Task starting = startup.RunAsync(broker, stop);
         await Task.WhenAny(node.Completion, stop.Requested);
@@ -120,6 +122,15 @@ internal static partial class NodeProcess
 
         StopRequest request = await stop.Requested;
         LogStopping(logger, request.Reason);
+        if (plan.Embedding is not null)
+        {
+            // The node refuses requests first, so that it does not report the aborted clients to the cluster.
+            await Task.WhenAll(node.KillAsync(), killed.CancelAsync());
+            await network.DisposeAsync();
+            await Task.WhenAll(amqpListener.StopAsync(ListenerStopTimeout), listener.StopAsync(ListenerStopTimeout), starting);
+            return;
+        }
+
         await amqpListener.StopAsync(ListenerStopTimeout);
         Task draining = request.HandsOver
             ? await DrainClientsAsync(connections, listener, isShared: shared is not null)
@@ -211,11 +222,13 @@ internal static partial class NodeProcess
         }
     }
 
-    private static IFileSystem OpenFolder(NodePlan plan)
+    private static IFileSystem OpenFolder(NodePlan plan, ILogger logger)
     {
         try
         {
-            return new PhysicalFileSystem(plan.DataFolder);
+            var files = new PhysicalFileSystem(plan.DataFolder);
+            OwnerOnly.WarnIfShared(plan.DataFolder, logger);
+            return files;
         }
         catch (UnauthorizedAccessException denied)
         {

@@ -16,9 +16,21 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
 
+    /// <summary>Aborts all connections of a node whose process goes on. The default is for a node that owns its process.</summary>
+    public CancellationToken Killed { get; init; }
+
     /// <summary>Adds the middleware that finds the address of a client, and applies the limit for that address.</summary>
     public void Use(IConnectionBuilder port, Protocol protocol)
     {
+        if (Killed.CanBeCanceled)
+        {
+            port.Use(async (connection, next) =>
+            {
+                await using CancellationTokenRegistration abort = Killed.Register(connection.Abort);
+                await next(connection);
+            });
+        }
+
         IReadOnlyList<IPNetwork> balancers = plan.Balancers.GetValueOrDefault(protocol) ?? [];
         port.Use(new ProxyProtocol(balancers, Settings.BalancersKey(protocol), logger).Use);
         port.Use(LimitPerAddress);

@@ -1,0 +1,22 @@
+using Microsoft.Extensions.Logging;
+
+namespace RaftMQ.Embedded;
+
+/// <summary>The options of <see cref="EmbeddedBroker.StartAsync"/>.</summary>
+public sealed record EmbeddedBrokerOptions
+{
+    /// <summary>The number of nodes, 1 to 7. Three nodes survive the loss of one node.</summary>
+    public int Nodes { get; init; } = 1;
+
+    /// <summary>
+    /// A folder that keeps the data after the broker is disposed; null for a disk in memory. A later broker with the same folder
+    /// and the same number of nodes continues with the data.
+    /// </summary>
+    public string? DataFolder { get; init; }
+
+    /// <summary>A file with definitions in RabbitMQ's format, or a folder of such files. Each start imports them.</summary>
+    public string? DefinitionsFile { get; init; }
+
+    /// <summary>Gets the log lines of the nodes; null for none. The broker does not dispose it.</summary>
+    public ILoggerFactory? LoggerFactory { get; init; }
+}

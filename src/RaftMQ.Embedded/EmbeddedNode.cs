@@ -1,0 +1,278 @@
+using System.Net;
+using System.Net.Sockets;
+using RaftMQ.Broker;
+using RaftMQ.Consensus;
+using RaftMQ.Contracts;
+using RaftMQ.Node;
+using RaftMQ.Queues;
+using RaftMQ.Replica.Capacity;
+using RaftMQ.Replica.Peers;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Storage.Files;
+using RaftMQ.Storage.Identity;
+using RaftMQ.Transport;
+
+namespace RaftMQ.Embedded;
+
+/// <summary>
+/// One node of an <see cref="EmbeddedBroker"/>. It keeps its addresses and its data when it restarts. Each fault waits until the
+/// remaining nodes have a leader, if they are a majority. Cause one fault at a time.
+/// </summary>
+public sealed class EmbeddedNode : IEmbedding
+{
+    private readonly EmbeddedBroker _broker;
+    private readonly MemoryFileSystem? _disk;
+    private readonly List<Socket> _reservations = [];
+    private readonly IPEndPoint _amqp;
+    private readonly IPEndPoint _http;
+    private readonly IPEndPoint _peers;
+    private volatile Life? _life;
+    private volatile bool _isCutOff;
+    private bool _isRemoved;
+
+    internal EmbeddedNode(EmbeddedBroker broker, int id)
+    {
+        (_broker, Id) = (broker, id);
+        _disk = broker.Options.DataFolder is null ? new MemoryFileSystem() : null;
+        (_amqp, _http, _peers) = (ReservePort(), ReservePort(), ReservePort());
+    }
+
+    /// <summary>The id of the node, from 1.</summary>
+    public int Id { get; }
+
+    /// <summary>The address of this node for AMQP clients, with user and password.</summary>
+    public Uri AmqpUri => new($"amqp://guest:guest@{_amqp}");
+
+    /// <summary>The address of this node for HTTP clients.</summary>
+    public Uri HttpUri => new($"http://{_http}");
+
+    /// <summary>False between <see cref="KillAsync"/> and <see cref="RestartAsync"/>.</summary>
+    public bool IsRunning => _life is not null;
+
+    /// <summary>True between <see cref="CutOffAsync"/> and <see cref="ReconnectAsync"/>.</summary>
+    public bool IsCutOff => _isCutOff;
+
+    /// <summary>Null while the node is killed, or opens its ports.</summary>
+    internal NodeStatus? Status => _life?.Node?.Status;
+
+    /// <summary>An estimate of the log time; 0 if the node does not know it.</summary>
+    internal long LogTimeMs => Status?.LogTimeOffsetMs + Environment.TickCount64 ?? 0;
+
+    IFileSystem? IEmbedding.Disk => _disk;
+
+    /// <summary>Ends the node as <c>kill -9</c> does. Its clients lose their connections without a reply.</summary>
+    /// <exception cref="InvalidOperationException">The node had failed by itself.</exception>
+    public async Task KillAsync(CancellationToken cancellation = default)
+    {
+        await EndAsync().ConfigureAwait(false);
+        await _broker.UntilStableAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Starts the node again with its data. A running node is killed first.</summary>
+    public async Task RestartAsync(CancellationToken cancellation = default)
+    {
+        ObjectDisposedException.ThrowIf(_isRemoved, _broker);
+        await EndAsync().ConfigureAwait(false);
+        Start();
+        await _broker.UntilStableAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Drops all messages between this node and the other nodes. Its clients can still reach it. Their requests wait or fail, and
+    /// after seven seconds of real time the node closes their AMQP connections.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The broker has only this node.</exception>
+    public Task CutOffAsync(CancellationToken cancellation = default)
+    {
+        if (_broker.Nodes.Count == 1)
+        {
+            throw new InvalidOperationException("a single node has no other nodes to lose; start the broker with Nodes = 3");
+        }
+
+        _isCutOff = true;
+        return _broker.UntilStableAsync(cancellation);
+    }
+
+    /// <summary>Ends <see cref="CutOffAsync"/>.</summary>
+    public Task ReconnectAsync(CancellationToken cancellation = default)
+    {
+        _isCutOff = false;
+        return _broker.UntilStableAsync(cancellation);
+    }
+
+    IPeerNetwork IEmbedding.Wrap(IPeerNetwork network) => new Network(network, this);
+
+    void IEmbedding.OnStarted(RaftNode node, MessageBroker broker) => _life?.OnStarted(node, broker);
+
+    internal void Start()
+    {
+        var life = new Life(new NodeLogs(_broker.Options.LoggerFactory, Id));
+        _life = life;
+
+        // The threads and timers of the node must not keep the context of the test that has started it.
+        using (ExecutionContext.SuppressFlow())
+        {
+            life.Running = Task.Run(() => NodeProcess.RunAsync(Plan(), life.Logs, life.Stop));
+        }
+    }
+
+    /// <summary>Whether the node serves clients under a leader.</summary>
+    internal async Task<bool> ServesAsync(EmbeddedNode leader)
+    {
+        if (_life is not { Broker: { } broker, Node.Status: { Serving.HasEnded: false } status }
+            || status.Leader?.Value != leader.Id || broker.Monitor.WhyNotReady() is not null)
+        {
+            return false;
+        }
+
+        // A node that was without a leader has closed its AMQP port, and opens it a moment after it serves again.
+        using var probe = new TcpClient();
+        Task connecting = probe.ConnectAsync(_amqp);
+        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return connecting.IsCompletedSuccessfully;
+    }
+
+    /// <summary>Asks the node to skip to a log time, and reads its state. Returns the default if the node cannot read.</summary>
+    internal async Task<T?> SkipTimeAsync<T>(long timeMs, Func<QueueEngine, T?> read, CancellationToken cancellation)
+    {
+        if (_life?.Node is not { } node)
+        {
+            return default;
+        }
+
+        node.SkipTime(timeMs);
+        return (await node.ReadLocalAsync(read, cancellation).ConfigureAwait(false)).Value;
+    }
+
+    /// <exception cref="InvalidOperationException">The node has ended by itself.</exception>
+    internal void ThrowIfFailed()
+    {
+        if (_life is { Running.Exception.InnerException: { } failure } life)
+        {
+            _life = null;
+            throw Failed(life, failure);
+        }
+    }
+
+    internal async Task RemoveAsync()
+    {
+        _isRemoved = true;
+        try
+        {
+            await EndAsync().ConfigureAwait(false);
+        }
+        catch (InvalidOperationException)
+        {
+            // A disposal must not hide the exception that has caused it. The node has logged its failure.
+        }
+
+        _reservations.ForEach(socket => socket.Dispose());
+    }
+
+    private async Task EndAsync()
+    {
+        if (Interlocked.Exchange(ref _life, null) is { } life)
+        {
+            life.Stop.Request(new StopRequest("the test has ended the node", HandsOver: false));
+            await life.Running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (life.Running.Exception?.InnerException is { } failure)
+            {
+                throw Failed(life, failure);
+            }
+        }
+    }
+
+    private InvalidOperationException Failed(Life life, Exception failure) => new(
+        string.Join(Environment.NewLine, [.. life.Logs.Errors, $"node {Id} has failed: {failure.Message}"]),
+        failure is CommandFailedException ? null : failure);
+
+    private NodePlan Plan()
+    {
+        IReadOnlyList<EmbeddedNode> nodes = _broker.Nodes;
+        List<string> warnings = [];
+        return new NodePlan
+        {
+            Node = MemoryShares.Node with
+            {
+                Node = new NodeId((uint)Id),
+                Members = [.. nodes.Select(node => new Member(new NodeId((uint)node.Id), 0, $"{node._peers}", $"{node._http}"))],
+                WallClock = _broker.Clock,
+
+                // The heap belongs to the host. An idle cluster would notice a partition only after seconds.
+                Replica = MemoryShares.Node.Replica with
+                {
+                    Heap = Heap.Unlimited,
+                    IdleAfterMilliseconds = nodes.Count > 1 ? null : MemoryShares.Node.Replica.IdleAfterMilliseconds,
+                },
+            },
+            Listeners = [new Listener(ListenerKind.Client, _http), new Listener(ListenerKind.Amqp, _amqp)],
+            Peers = new PeerNetworkOptions { Address = $"{_peers}", Listen = _peers, Peers = OtherNodes() },
+            DataFolder = Path.Combine(_broker.Options.DataFolder ?? "", $"node-{Id}"),
+            Definitions = new StartDefinitions { Location = _broker.Options.DefinitionsFile }.Find(warnings),
+            ListenWarnings = warnings,
+
+            // The instruments belong to the process, so they would mix the figures of all nodes.
+            MetricsEnabled = false,
+            Embedding = this,
+        };
+    }
+
+    private Dictionary<NodeId, string> OtherNodes() =>
+        _broker.Nodes.Where(node => node != this).ToDictionary(node => new NodeId((uint)node.Id), node => $"{node._peers}");
+
+    /// <summary>
+    /// Takes a free port from the system. On Linux the socket stays bound, so that no other program gets the port while the node
+    /// is killed. The node can still listen there, because .NET sets SO_REUSEADDR (socket(7)).
+    /// </summary>
+    private IPEndPoint ReservePort()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        _reservations.Add(socket);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var address = (IPEndPoint)socket.LocalEndPoint!;
+        if (!OperatingSystem.IsLinux())
+        {
+            socket.Dispose();
+        }
+
+        return address;
+    }
+
+    /// <summary>A node from its start to its end.</summary>
+    private sealed class Life(NodeLogs logs)
+    {
+        public NodeLogs Logs => logs;
+
+        public StopSignal Stop { get; } = new();
+
+        public Task Running { get; set; } = Task.CompletedTask;
+
+        public RaftNode? Node { get; private set; }
+
+        public MessageBroker? Broker { get; private set; }
+
+        public void OnStarted(RaftNode node, MessageBroker broker) => (Node, Broker) = (node, broker);
+    }
+
+    /// <summary>The production network, except that it drops the messages of a node that is cut off.</summary>
+    private sealed class Network(IPeerNetwork network, EmbeddedNode node) : IPeerNetwork
+    {
+        public void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events) =>
+            network.Start(self, versions, events);
+
+        public void Identify(ServerIdentity self) => network.Identify(self);
+
+        public void SetVersions(SpokenVersions versions) => network.SetVersions(versions);
+
+        // A data folder has the addresses of the broker that has created it.
+        public void SetPeers(IReadOnlyDictionary<NodeId, string> peers) =>
+            network.SetPeers(node.OtherNodes().Where(other => peers.ContainsKey(other.Key)).ToDictionary());
+
+        public bool TrySend(PeerMessage message) =>
+            node.IsCutOff || node._broker.Nodes.ElementAtOrDefault((int)message.To.Node.Value - 1) is { IsCutOff: true }
+            || network.TrySend(message);
+
+        public ValueTask DisposeAsync() => network.DisposeAsync();
+    }
+}
