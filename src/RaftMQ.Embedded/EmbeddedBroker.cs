@@ -119,8 +119,11 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     {
         Client.Dispose();
         await Task.WhenAll(Nodes.Select(node => node.RemoveAsync())).ConfigureAwait(false);
-        await (_amqp?.DisposeAsync() ?? default).ConfigureAwait(false);
-        await (_http?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (_amqp is not null && _http is not null)
+        {
+            await _amqp.DisposeAsync().ConfigureAwait(false);
+            await _http.DisposeAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>Waits until the reachable nodes serve under one leader. Without a majority, only until they run.</summary>
