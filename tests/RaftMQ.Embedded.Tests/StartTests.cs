@@ -26,7 +26,7 @@ public sealed class StartTests : IDisposable
 
         using var http = new HttpClient { BaseAddress = broker.HttpUri };
         (await http.GetStringAsync("/v1/queues/orders")).ShouldContain("\"ready\":2");
-        (await http.GetAsync("/")).Content.Headers.ContentType!.MediaType.ShouldBe("text/html");
+        (await http.GetAsync("/console/")).Content.Headers.ContentType!.MediaType.ShouldBe("text/html");
         http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("guest:guest"u8));
         (await http.GetStringAsync("/api/queues/%2F/orders")).ShouldContain("\"messages_ready\":2");
 

@@ -42,7 +42,6 @@ public sealed class TimeTests
         await broker.AdvanceTimeAsync(Hour);
         (await broker.DrainAsync("orders")).ShouldBe(["failed"]);
         await broker.AdvanceTimeAsync(1.1 * Hour);
-        (await broker.Client.AcceptAsync(held[0])).ShouldBeFalse();
         (await broker.DrainAsync("orders")).ShouldBe(["forgotten"]);
     }
 

@@ -105,7 +105,11 @@ internal static partial class NodeProcess
         using StatusSocket? status = plan.StatusSocket is null ? null
             : StatusSocket.Open(plan.StatusSocket, () => LocalStatus.Of(broker.Monitor, plan.Listeners), logger);
         IFileSystem files = plan.Embedding?.Disk ?? OpenFolder(plan, logger);
-        await FolderWait.UntilFreeAsync(files, logger, stop);
+        if (plan.Embedding is null)
+        {
+            await FolderWait.UntilFreeAsync(files, logger, stop);
+        }
+
         node.Start(files);
         broker.Peers.Connect(node.Inquiries.AskAsync);
         node.Inquiries.Responder = broker.Peers.RespondAsync;
