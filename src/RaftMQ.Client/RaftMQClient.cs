@@ -39,16 +39,16 @@ public sealed partial class RaftMQClient : IDisposable
 
     /// <summary>Creates a queue. A queue that exists with the same settings is not an error.</summary>
     /// <param name="settings">For example <c>new() { ["maxFailures"] = 5 }</c>.</param>
-    public async Task CreateQueueAsync(
+    public Task CreateQueueAsync(
         string queue, QueueSettingValues? settings = null, CancellationToken cancellationToken = default)
     {
         var json = new JsonObject((settings ?? []).Select(each => KeyValuePair.Create(each.Key, each.Value?.DeepClone())));
-        ValueOf(await _api.CreateQueueAsync(Name(queue), json, cancellationToken));
+        return ValueAsync(() => _api.CreateQueueAsync(Name(queue), json, cancellationToken));
     }
 
     /// <summary>Reads the counts and the effective settings of a queue.</summary>
-    public async Task<QueueResponse> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
-        ValueOf(await _api.GetQueueAsync(Name(queue), cancellationToken));
+    public Task<QueueResponse> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => _api.GetQueueAsync(Name(queue), cancellationToken));
 
     /// <summary>
     /// Publishes a message to a queue. The task completes when a majority of the nodes has stored the message. The retries of one
@@ -87,12 +87,16 @@ public sealed partial class RaftMQClient : IDisposable
         ArgumentOutOfRangeException.ThrowIfGreaterThan(wait, TimeSpan.FromMinutes(1));
         long leaseMs = (long?)visibilityTimeout?.TotalMilliseconds ?? ReceiveMessagesRequest.DefaultVisibilityTimeoutMs;
         var request = new ReceiveMessagesRequest(maxMessages, leaseMs, (int)wait.TotalMilliseconds);
-        ReceiveResponse response = ValueOf(await _api.ReceiveAsync(Name(queue), request, cancellationToken));
+        ReceiveResponse response =
+            await ValueAsync(() => _api.ReceiveAsync(Name(queue), request, cancellationToken)).ConfigureAwait(false);
         return [.. response.Messages.Select(message => new ReceivedMessage(queue, message))];
     }
 
     /// <summary>Acknowledges a message, which removes it from its queue.</summary>
-    /// <returns>False if the receipt is stale: the lease has ended, or an earlier attempt has returned the message.</returns>
+    /// <returns>
+    /// False if the receipt is stale: the lease has ended, or an earlier attempt has returned the message. After the end of the
+    /// lease, accepting and rejecting still work until the message is delivered again.
+    /// </returns>
     public Task<bool> AcceptAsync(ReceivedMessage message, CancellationToken cancellationToken = default) =>
         SettleAsync(message, "accept", delay: null, lease: null, cancellationToken);
 
@@ -150,16 +154,23 @@ public sealed partial class RaftMQClient : IDisposable
 
     private static byte[] Utf8(string body) => Encoding.UTF8.GetBytes(body ?? throw new ArgumentNullException(nameof(body)));
 
-    private static T ValueOf<T>(ApiReply<T> reply)
-        where T : class =>
-        reply.Kind != ReplyKind.Done ? throw new RaftMQException(reply)
+    /// <summary>Runs a request outside the caller's synchronization context, so that a caller may block on its task.</summary>
+    private static ConfiguredTaskAwaitable<T> Detached<T>(Func<Task<T>> request) => Task.Run(request).ConfigureAwait(false);
+
+    private static async Task<T> ValueAsync<T>(Func<Task<ApiReply<T>>> request)
+        where T : class
+    {
+        ApiReply<T> reply = await Detached(request);
+        return reply.Kind != ReplyKind.Done ? throw new RaftMQException(reply)
             : ApiJson.TryRead<T>(reply.Json) ?? throw new RaftMQException(
                 reply with { Problem = "the response has an unknown format; is the address the HTTP address of a node?" });
+    }
 
     private async Task<PublishedMessageResponse> PublishToAsync(
         Destination destination, string? routingKey, ReadOnlyMemory<byte> body, PublishOptions? options,
         CancellationToken cancellation) =>
-        ValueOf(await _api.PublishAsync(destination, (options ?? new()).ToJson(routingKey), body, cancellation)).Messages[0];
+        (await ValueAsync(() => _api.PublishAsync(destination, (options ?? new()).ToJson(routingKey), body, cancellation))
+            .ConfigureAwait(false)).Messages[0];
 
     private async Task<bool> SettleAsync(
         ReceivedMessage message, string outcome, TimeSpan? delay, TimeSpan? lease, CancellationToken cancellation)
@@ -172,7 +183,7 @@ public sealed partial class RaftMQClient : IDisposable
             DelayMs = (long?)delay?.TotalMilliseconds,
             VisibilityTimeoutMs = (long?)lease?.TotalMilliseconds,
         };
-        ApiReply reply = await _api.SettleAsync(Name(message.Queue), request, cancellation);
+        ApiReply reply = await Detached(() => _api.SettleAsync(Name(message.Queue), request, cancellation));
         if (reply.Kind != ReplyKind.Done && !reply.Is(Reason.StaleReceipt))
         {
             throw new RaftMQException(reply);

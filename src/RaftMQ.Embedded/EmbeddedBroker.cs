@@ -13,7 +13,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 {
     private const int MaxNodes = 7;
 
-    /// <summary>How many deadlines <see cref="AdvanceTimeAsync"/> visits one by one. Each visit takes up to 10 ms.</summary>
+    /// <summary>How many deadlines <see cref="AdvanceTimeAsync"/> visits one by one. A visit takes about 20 ms.</summary>
     private const int ExactSteps = 200;
 
     /// <summary>Only a fault makes a start or an election take this long.</summary>
@@ -21,6 +21,13 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     private static readonly TimeSpan LongestAdvance = TimeSpan.FromDays(3_660);
 
+    /// <summary>How long an advance waits at a deadline for the consumers to settle their new messages.</summary>
+    private static readonly TimeSpan ConsumerPatience = TimeSpan.FromSeconds(5);
+
+    /// <summary>Consumers count as done when they have received nothing for this long.</summary>
+    private static readonly TimeSpan ConsumerPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly SemaphoreSlim _advancing = new(1);
     private readonly LoadBalancer? _amqp;
     private readonly LoadBalancer? _http;
 
@@ -53,14 +60,15 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     /// <summary>The node that leads now.</summary>
     /// <exception cref="InvalidOperationException">No node leads, for example because most nodes are killed.</exception>
-    public EmbeddedNode Leader => FindLeader() ?? throw new InvalidOperationException(
-        $"no node leads; {Reachable.Count()} of {Nodes.Count} nodes run and are connected, and a leader needs a majority");
+    public EmbeddedNode Leader => FindLeader() ?? throw NoLeader();
 
     internal EmbeddedBrokerOptions Options { get; }
 
     internal AdvancedClock Clock { get; } = new();
 
     private IEnumerable<EmbeddedNode> Reachable => Nodes.Where(node => node is { IsRunning: true, IsCutOff: false });
+
+    private bool HasMajority => Reachable.Count() > Nodes.Count / 2;
 
     private EmbeddedNode Preferred => FindLeader() ?? Reachable.FirstOrDefault() ?? Nodes[0];
 
@@ -90,27 +98,45 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     /// <summary>
     /// Lets time pass for everything that messages and queues wait for: delays, retries, times to live, visibility timeouts and
-    /// <c>x-expires</c>. Afterwards, everything that became due has happened in the broker, in order. Consumers get the messages
-    /// a moment later. Heartbeats, elections and the timeouts of connections and channels are not affected.
+    /// <c>x-expires</c>. Afterwards, everything that became due has happened in the broker. Consumers get the last messages a
+    /// moment later. Heartbeats, elections and the timeouts of connections and channels are not affected.
     /// </summary>
+    /// <remarks>
+    /// Time stops at each deadline, because the next wait of a message counts from there. Consumers get up to five seconds of
+    /// real time at a stop to settle their new messages. After 200 stops, the remaining time passes in at most 200 equal steps.
+    /// </remarks>
     /// <param name="duration">From zero to ten years.</param>
-    /// <exception cref="InvalidOperationException">No node leads.</exception>
+    /// <exception cref="InvalidOperationException">Most nodes are killed or cut off.</exception>
     public async Task AdvanceTimeAsync(TimeSpan duration, CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, LongestAdvance);
-        (long nowMs, long dueMs) = await SkipToAsync(Leader.LogTimeMs + 1, cancellation).ConfigureAwait(false);
-        Clock.Advance(duration);
-
-        // A message expires one millisecond after its deadline.
-        long endMs = nowMs + (long)duration.TotalMilliseconds + 1;
-        long shortestStepMs = 1;
-        for (int step = 1; nowMs < endMs; step++)
+        await _advancing.WaitAsync(cancellation).ConfigureAwait(false);
+        try
         {
-            // Stop at each deadline, because a dead letter's next time to live counts from there.
-            long nextMs = Math.Min(endMs, Math.Max(dueMs, nowMs + shortestStepMs));
-            (nowMs, dueMs) = await SkipToAsync(nextMs, cancellation).ConfigureAwait(false);
-            shortestStepMs = step == ExactSteps ? 1 + ((endMs - nowMs) / ExactSteps) : shortestStepMs;
+            Moment now = await SkipToAsync((FindLeader()?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
+            Clock.Advance(duration);
+
+            // A message expires one millisecond after its deadline.
+            long endMs = now.TimeMs + (long)duration.TotalMilliseconds + 1;
+            long shortestStepMs = 1;
+            bool doConsumersKeepUp = true;
+            for (int step = 1; now.TimeMs < endMs; step++)
+            {
+                Moment before = now;
+                long nextMs = Math.Min(endMs, Math.Max(now.DueMs, now.TimeMs + shortestStepMs));
+                now = await SkipToAsync(nextMs, cancellation).ConfigureAwait(false);
+                if (doConsumersKeepUp && now.TimeMs < endMs)
+                {
+                    (now, doConsumersKeepUp) = await AwaitConsumersAsync(before, now, cancellation).ConfigureAwait(false);
+                }
+
+                shortestStepMs = step == ExactSteps ? 1 + ((endMs - now.TimeMs) / ExactSteps) : shortestStepMs;
+            }
+        }
+        finally
+        {
+            _advancing.Release();
         }
     }
 
@@ -128,7 +154,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     /// <summary>Waits until the reachable nodes serve under one leader. Without a majority, only until they run.</summary>
     internal Task UntilStableAsync(CancellationToken cancellation) => UntilAsync(
-        async () => Reachable.Count() <= Nodes.Count / 2
+        async () => !HasMajority
             ? Reachable.All(node => node.Status is not null)
             : FindLeader() is { } leader
                 && (await Task.WhenAll(Reachable.Select(node => node.ServesAsync(leader))).ConfigureAwait(false)).All(yes => yes),
@@ -147,24 +173,48 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             + "another folder", nameof(options));
     }
 
-    private EmbeddedNode? FindLeader() => Reachable.Select(node => (Node: node, node.Status))
+    private InvalidOperationException NoLeader() => new(
+        $"no node leads; {Reachable.Count()} of {Nodes.Count} nodes run and are connected, and a leader needs a majority");
+
+    private EmbeddedNode? FindLeader() => !HasMajority ? null : Reachable.Select(node => (Node: node, node.Status))
         .Where(each => each.Status is { Role: Role.Leader, IsCaughtUp: true })
         .OrderByDescending(each => each.Status!.Term.Value).Select(each => each.Node).FirstOrDefault();
 
-    /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
-    /// <returns>The log time of the last entry, and the next deadline.</returns>
-    private async Task<(long NowMs, long DueMs)> SkipToAsync(long timeMs, CancellationToken cancellation)
+    /// <summary>Waits until consumers have settled what a step has given them. The next step could end a lease.</summary>
+    private async Task<(Moment Now, bool AreDone)> AwaitConsumersAsync(Moment before, Moment now, CancellationToken cancellation)
     {
-        (long NowMs, long DueMs)? reached = null;
-        await UntilAsync(
-            async () => FindLeader() is { } leader
-                && (reached = await leader.SkipTimeAsync(timeMs, ProgressOf, cancellation).ConfigureAwait(false)) is not null,
-            "time has not advanced", cancellation).ConfigureAwait(false);
-        return reached!.Value;
+        long began = Stopwatch.GetTimestamp();
+        long? busyAt = null;
+        for (long delivered = before.Delivered; Stopwatch.GetElapsedTime(began) < ConsumerPatience; delivered = now.Delivered)
+        {
+            // The log has this entry after the requests that the step has caused.
+            now = await SkipToAsync(now.TimeMs + 1, cancellation).ConfigureAwait(false);
+            if (now.Held > before.Held || now.Delivered != delivered)
+            {
+                busyAt = Stopwatch.GetTimestamp();
+            }
+            else if (busyAt is not { } last || Stopwatch.GetElapsedTime(last) > ConsumerPause)
+            {
+                return (now, true);
+            }
+        }
 
-        (long, long)? ProgressOf(QueueEngine state) =>
+        return (now, false);
+    }
+
+    /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
+    private async Task<Moment> SkipToAsync(long timeMs, CancellationToken cancellation)
+    {
+        Moment? reached = null;
+        await UntilAsync(
+            async () => !HasMajority ? throw NoLeader() : FindLeader() is { } leader
+                && (reached = await leader.SkipTimeAsync(timeMs, MomentOf, cancellation).ConfigureAwait(false)) is not null,
+            "time has not advanced", cancellation).ConfigureAwait(false);
+        return reached!;
+
+        Moment? MomentOf(QueueEngine state) =>
             state.LastTimeMs >= timeMs && state.NextAdvanceMs > timeMs && state.NextHostWithoutHeaders(0) is null
-                ? (state.LastTimeMs, state.NextAdvanceMs) : null;
+                && state.Totals() is var all ? new(state.LastTimeMs, state.NextAdvanceMs, all.Held, all.Delivered) : null;
     }
 
     private async Task UntilAsync(Func<ValueTask<bool>> condition, string otherwise, CancellationToken cancellation)
@@ -191,6 +241,12 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             await Task.Delay(1, cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <param name="TimeMs">The log time of the last entry.</param>
+    /// <param name="DueMs">The next deadline.</param>
+    /// <param name="Held">The messages that consumers hold, in all queues.</param>
+    /// <param name="Delivered">All deliveries so far.</param>
+    private sealed record Moment(long TimeMs, long DueMs, long Held, long Delivered);
 }
 
 /// <summary>The wall clock of the nodes: the real one, plus the time that the test has advanced.</summary>

@@ -14,7 +14,11 @@ public sealed record EmbeddedBrokerOptions
     /// </summary>
     public string? DataFolder { get; init; }
 
-    /// <summary>A file with definitions in RabbitMQ's format, or a folder of such files. Each start imports them.</summary>
+    /// <summary>
+    /// A file with definitions in RabbitMQ's format, or a folder of such files. Each start imports them. If they give
+    /// <c>guest</c> another password, then <see cref="EmbeddedBroker.AmqpUri"/> and <see cref="EmbeddedBroker.Client"/> are
+    /// refused, so log in with your own users.
+    /// </summary>
     public string? DefinitionsFile { get; init; }
 
     /// <summary>Gets the log lines of the nodes; null for none. The broker does not dispose it.</summary>

@@ -21,6 +21,9 @@ namespace RaftMQ.Embedded;
 /// </summary>
 public sealed class EmbeddedNode : IEmbedding
 {
+    /// <summary>Longer than in production, because the tests of a process keep its cores busy.</summary>
+    private const int ElectionTimeoutMs = 1_000;
+
     private readonly EmbeddedBroker _broker;
     private readonly MemoryFileSystem? _disk;
     private readonly List<Socket> _reservations = [];
@@ -47,8 +50,8 @@ public sealed class EmbeddedNode : IEmbedding
     /// <summary>The address of this node for HTTP clients.</summary>
     public Uri HttpUri => new($"http://{_http}");
 
-    /// <summary>False between <see cref="KillAsync"/> and <see cref="RestartAsync"/>.</summary>
-    public bool IsRunning => _life is not null;
+    /// <summary>False between <see cref="KillAsync"/> and <see cref="RestartAsync"/>, and after a failure.</summary>
+    public bool IsRunning => _life is { Running.IsFaulted: false };
 
     /// <summary>True between <see cref="CutOffAsync"/> and <see cref="ReconnectAsync"/>.</summary>
     public bool IsCutOff => _isCutOff;
@@ -61,7 +64,7 @@ public sealed class EmbeddedNode : IEmbedding
 
     IFileSystem? IEmbedding.Disk => _disk;
 
-    /// <summary>Ends the node as <c>kill -9</c> does. Its clients lose their connections without a reply.</summary>
+    /// <summary>Ends the node as a crash would. It hands nothing over, and aborts the connections of its clients.</summary>
     /// <exception cref="InvalidOperationException">The node had failed by itself.</exception>
     public async Task KillAsync(CancellationToken cancellation = default)
     {
@@ -190,6 +193,7 @@ public sealed class EmbeddedNode : IEmbedding
     private NodePlan Plan()
     {
         IReadOnlyList<EmbeddedNode> nodes = _broker.Nodes;
+        RaftOptions raft = MemoryShares.Node.Replica.Raft;
         List<string> warnings = [];
         return new NodePlan
         {
@@ -203,6 +207,7 @@ public sealed class EmbeddedNode : IEmbedding
                 Replica = MemoryShares.Node.Replica with
                 {
                     Heap = Heap.Unlimited,
+                    Raft = raft with { ElectionTimeoutTicks = raft.TicksOf(ElectionTimeoutMs) },
                     IdleAfterMilliseconds = nodes.Count > 1 ? null : MemoryShares.Node.Replica.IdleAfterMilliseconds,
                 },
             },

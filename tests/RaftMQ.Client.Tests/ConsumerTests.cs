@@ -15,6 +15,7 @@ public sealed class ConsumerTests : IAsyncDisposable
     private readonly TaskCompletionSource _finish = new();
     private HttpCluster _cluster = null!;
     private RaftMQClient _client = null!;
+    private ReceivedMessage _held = null!;
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -78,10 +79,11 @@ public sealed class ConsumerTests : IAsyncDisposable
     [Fact]
     public async Task The_handler_is_cancelled_when_another_consumer_has_its_message()
     {
-        (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(1));
+        (Task loop, CancellationToken handler) = await HoldAsync(TimeSpan.FromSeconds(30));
+        (await _client.ReleaseAsync(_held, null, Cancelled)).ShouldBeTrue();
         ReceivedMessage taken = await ReceiveAsync();
 
-        _clock.Advance(TimeSpan.FromSeconds(0.5));
+        _clock.Advance(TimeSpan.FromSeconds(10));
 
         await Eventually.TrueAsync(() => handler.IsCancellationRequested, () => "the handler is not cancelled");
         await StopAsync(loop);
@@ -178,8 +180,9 @@ public sealed class ConsumerTests : IAsyncDisposable
     {
         await StartAsync(_clock);
         await PublishAsync("slow");
-        Task loop = ConsumeAsync(new() { VisibilityTimeout = lease }, (_, cancellation) =>
+        Task loop = ConsumeAsync(new() { VisibilityTimeout = lease }, (message, cancellation) =>
         {
+            _held = message;
             _started.TrySetResult(cancellation);
             return _finish.Task.WaitAsync(cancellation);
         });

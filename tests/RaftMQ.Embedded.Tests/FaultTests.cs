@@ -16,6 +16,7 @@ public sealed class FaultTests
         List<string> confirmed = [];
         for (int round = 0; round < 3; round++)
         {
+            EmbeddedNode leader = broker.Leader;
             await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
             var closed = new TaskCompletionSource<ShutdownEventArgs>();
             connection.ConnectionShutdownAsync += (_, why) => Task.FromResult(closed.TrySetResult(why));
@@ -24,7 +25,6 @@ public sealed class FaultTests
             await Task.WhenAll(bodies.Select(body => channel.PublishAsync("orders", body).AsTask()));
             confirmed.AddRange(bodies);
 
-            EmbeddedNode leader = broker.Leader;
             await leader.KillAsync();
 
             (await closed.Task.WaitAsync(Clients.Patience)).Initiator.ShouldBe(ShutdownInitiator.Library, "no connection.close");

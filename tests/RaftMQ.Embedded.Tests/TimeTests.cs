@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Threading.Channels;
 using RabbitMQ.Client;
 using RaftMQ.Client;
 
@@ -24,7 +25,7 @@ public sealed class TimeTests
         (await broker.DrainAsync("orders")).ShouldBeEmpty();
         await broker.AdvanceTimeAsync(0.1 * Hour);
         (await broker.DrainAsync("orders")).ShouldBe(["1"]);
-        await broker.AdvanceTimeAsync(4 * Hour);
+        await Task.WhenAll(broker.AdvanceTimeAsync(2 * Hour), broker.AdvanceTimeAsync(2 * Hour));
         (await broker.DrainAsync("orders")).ShouldBe(["2", "3", "4", "5"], ignoreOrder: true);
         (await broker.Client.GetQueueAsync("orders")).Delayed.ShouldBe(1);
     }
@@ -67,6 +68,37 @@ public sealed class TimeTests
         (await channel.MessageCountAsync("wait3")).ShouldBe(500u);
         await broker.AdvanceTimeAsync(0.6 * Hour);
         (await channel.MessageCountAsync("wait4")).ShouldBe(500u);
+    }
+
+    [Fact]
+    public async Task A_running_consumer_sees_each_retry_once_within_one_advance()
+    {
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
+        await broker.Client.CreateQueueAsync("orders", new() { ["retryDelayMs"] = 600_000, ["retryFactor"] = 1 });
+        var seen = Channel.CreateUnbounded<long>();
+        using var stop = new CancellationTokenSource();
+        Task loop = broker.Client.ConsumeAsync("orders", HandleAsync, new() { Concurrency = 4 }, stop.Token);
+        await broker.Client.PublishAsync("orders", "never works");
+        (await seen.Reader.ReadAsync()).ShouldBe(0);
+        while ((await broker.Client.GetQueueAsync("orders")).Delayed == 0)
+        {
+            await Task.Delay(10);
+        }
+
+        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(30.4));
+
+        await stop.CancelAsync();
+        await loop;
+        seen.Writer.Complete();
+        (await seen.Reader.ReadAllAsync().ToListAsync()).ShouldBe([1, 2, 3]);
+
+        async Task HandleAsync(ReceivedMessage message, CancellationToken cancellation)
+        {
+            // This takes longer than a step of the advance.
+            await Task.Delay(200, cancellation);
+            seen.Writer.TryWrite(message.Properties.Failures);
+            throw new InvalidOperationException(message.Text);
+        }
     }
 
     [Fact]

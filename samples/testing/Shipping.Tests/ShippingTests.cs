@@ -23,7 +23,7 @@ public sealed class ShippingTests
 
         _carrier.IsClosed = false;
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(9));
-        Assert.Empty(_carrier.Shipped);
+        Assert.Equal(1, (await broker.Client.GetQueueAsync("orders")).Delayed);
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(1));
         await UntilAsync(async () => _carrier.Shipped.Contains(1));
         await worker.StopAsync();

@@ -121,7 +121,10 @@ internal static partial class NodeProcess
         if (node.Completion.IsCompleted)
         {
             await listener.StopAsync(ListenerStopTimeout);
-            throw Failed(await node.Completion);
+            NodeEnd failure = await node.Completion;
+
+            // The report of a failed entry writes to the console, which an embedded node does not own.
+            throw plan.Embedding is not null && failure.FailedEntry is { } entry ? entry : Failed(failure);
         }
 
         StopRequest request = await stop.Requested;

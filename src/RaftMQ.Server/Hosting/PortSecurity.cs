@@ -16,7 +16,7 @@ internal sealed partial class PortSecurity(NodePlan plan, ILogger logger)
     /// <summary>The TLS setup of the client ports; null if all ports use clear text.</summary>
     public ClientTls? Tls { get; } = plan.Certificates is null ? null : new ClientTls(plan.Certificates, logger);
 
-    /// <summary>Aborts all connections of a node whose process goes on. The default is for a node that owns its process.</summary>
+    /// <summary>Aborts all connections of an embedded node. A node that owns its process has the default.</summary>
     public CancellationToken Killed { get; init; }
 
     /// <summary>Adds the middleware that finds the address of a client, and applies the limit for that address.</summary>
