@@ -6,9 +6,6 @@ namespace RaftMQ.Embedded.Tests;
 
 internal static class Clients
 {
-    /// <summary>Only a test that fails waits this long.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     /// <summary>Connects without recovery, so that a test sees each closed connection.</summary>
     public static Task<IConnection> ConnectAsync(Uri address) =>
         new ConnectionFactory { Uri = address, AutomaticRecoveryEnabled = false }.CreateConnectionAsync();

@@ -27,7 +27,7 @@ public sealed class FaultTests
 
             await leader.KillAsync();
 
-            (await closed.Task.WaitAsync(Clients.Patience)).Initiator.ShouldBe(ShutdownInitiator.Library, "no connection.close");
+            (await closed.Task.WaitAsync(Eventually.Patience)).Initiator.ShouldBe(ShutdownInitiator.Library);
             using var probe = new TcpClient();
             await Should.ThrowAsync<SocketException>(probe.ConnectAsync(leader.AmqpUri.Host, leader.AmqpUri.Port));
             await leader.RestartAsync();

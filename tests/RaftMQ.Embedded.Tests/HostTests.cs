@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Sockets;
 using RabbitMQ.Client;
 
@@ -35,10 +34,12 @@ public sealed class HostTests
         }
 
         // A thread, a timer or a static field of a node would keep the broker alive, because the node refers to it.
-        for (long began = Stopwatch.GetTimestamp(); ended.Any(each => each.Broker.IsAlive); await Task.Delay(10))
+        await Eventually.TrueAsync(AreAllCollected, () => "a disposed broker is still reachable", TimeSpan.FromSeconds(20));
+
+        bool AreAllCollected()
         {
-            Stopwatch.GetElapsedTime(began).ShouldBeLessThan(TimeSpan.FromSeconds(20), "a disposed broker is still reachable");
             GC.Collect();
+            return !ended.Any(each => each.Broker.IsAlive);
         }
     }
 

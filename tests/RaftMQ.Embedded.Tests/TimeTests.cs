@@ -75,15 +75,13 @@ public sealed class TimeTests
     {
         await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
         await broker.Client.CreateQueueAsync("orders", new() { ["retryDelayMs"] = 600_000, ["retryFactor"] = 1 });
+        await broker.Client.CreateQueueAsync("work");
         var seen = Channel.CreateUnbounded<long>();
         using var stop = new CancellationTokenSource();
         Task loop = broker.Client.ConsumeAsync("orders", HandleAsync, new() { Concurrency = 4 }, stop.Token);
         await broker.Client.PublishAsync("orders", "never works");
         (await seen.Reader.ReadAsync()).ShouldBe(0);
-        while ((await broker.Client.GetQueueAsync("orders")).Delayed == 0)
-        {
-            await Task.Delay(10);
-        }
+        await Eventually.TrueAsync(async () => (await broker.Client.GetQueueAsync("orders")).Delayed == 1, () => "no retry");
 
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(30.4));
 
@@ -94,8 +92,12 @@ public sealed class TimeTests
 
         async Task HandleAsync(ReceivedMessage message, CancellationToken cancellation)
         {
-            // This takes longer than a step of the advance.
-            await Task.Delay(200, cancellation);
+            // This work needs more log entries than a step of the advance.
+            for (int i = 0; i < 100; i++)
+            {
+                await broker.Client.PublishAsync("work", message.Text, null, cancellation);
+            }
+
             seen.Writer.TryWrite(message.Properties.Failures);
             throw new InvalidOperationException(message.Text);
         }
@@ -139,7 +141,7 @@ public sealed class TimeTests
         await broker.Client.PublishAsync("orders", "now");
         ReceivedMessage message = (await broker.Client.ReceiveAsync("orders", 10)).ShouldHaveSingleItem();
         DateTimeOffset.FromUnixTimeMilliseconds(message.Properties.PublishedMs)
-            .ShouldBe(DateTimeOffset.UtcNow + (24 * Hour), tolerance: Clients.Patience);
+            .ShouldBe(DateTimeOffset.UtcNow + (24 * Hour), tolerance: Eventually.Patience);
         await broker.Client.AcceptAsync(message);
         await broker.AdvanceTimeAsync(Hour);
         (await broker.DrainAsync("orders")).ShouldBe(["late"]);
