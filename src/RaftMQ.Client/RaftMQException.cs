@@ -4,7 +4,7 @@ namespace RaftMQ.Client;
 public sealed class RaftMQException : Exception
 {
     internal RaftMQException(ApiReply reply)
-        : base(reply.Error is { Title: { } title, Detail: { } detail } ? $"{title.TrimEnd('.')}. {detail}" : reply.Problem)
+        : base(reply.Error is { Title: { } title, Detail: { } detail } ? $"{title.TrimEnd('.')}: {detail}" : reply.Problem)
     {
         Code = reply.Error?.Code;
         Status = (int?)reply.Status;

@@ -66,6 +66,8 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     internal AdvancedClock Clock { get; } = new();
 
+    internal bool IsDisposed { get; private set; }
+
     private IEnumerable<EmbeddedNode> Reachable => Nodes.Where(node => node is { IsRunning: true, IsCutOff: false });
 
     private bool HasMajority => Reachable.Count() > Nodes.Count / 2;
@@ -143,6 +145,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <summary>Ends all nodes, and closes their ports and connections. Only a data folder stays.</summary>
     public async ValueTask DisposeAsync()
     {
+        IsDisposed = true;
         Client.Dispose();
         await Task.WhenAll(Nodes.Select(node => node.RemoveAsync())).ConfigureAwait(false);
         if (_amqp is not null && _http is not null)
@@ -167,14 +170,20 @@ public sealed class EmbeddedBroker : IAsyncDisposable
             throw new ArgumentException($"Nodes is {options.Nodes}; use 1 to {MaxNodes}", nameof(options));
         }
 
+        if (options.DefinitionsFile is { } file && !Path.Exists(file))
+        {
+            throw new ArgumentException($"DefinitionsFile is {Path.GetFullPath(file)}, which does not exist", nameof(options));
+        }
+
         int existing = Directory.Exists(options.DataFolder) ? Directory.GetDirectories(options.DataFolder, "node-*").Length : 0;
         return existing == 0 || existing == options.Nodes ? options : throw new ArgumentException(
             $"{options.DataFolder} has the data of {existing} nodes, and Nodes is {options.Nodes}; use the same number, or "
             + "another folder", nameof(options));
     }
 
-    private InvalidOperationException NoLeader() => new(
-        $"no node leads; {Reachable.Count()} of {Nodes.Count} nodes run and are connected, and a leader needs a majority");
+    private InvalidOperationException NoLeader() => IsDisposed ? new ObjectDisposedException(nameof(EmbeddedBroker))
+        : new InvalidOperationException(
+            $"no node leads; {Reachable.Count()} of {Nodes.Count} nodes run and are connected; a leader needs a majority");
 
     private EmbeddedNode? FindLeader() => !HasMajority ? null : Reachable.Select(node => (Node: node, node.Status))
         .Where(each => each.Status is { Role: Role.Leader, IsCaughtUp: true })

@@ -32,7 +32,6 @@ public sealed class EmbeddedNode : IEmbedding
     private readonly IPEndPoint _peers;
     private volatile Life? _life;
     private volatile bool _isCutOff;
-    private bool _isRemoved;
 
     internal EmbeddedNode(EmbeddedBroker broker, int id)
     {
@@ -75,7 +74,7 @@ public sealed class EmbeddedNode : IEmbedding
     /// <summary>Starts the node again with its data. A running node is killed first.</summary>
     public async Task RestartAsync(CancellationToken cancellation = default)
     {
-        ObjectDisposedException.ThrowIf(_isRemoved, _broker);
+        ObjectDisposedException.ThrowIf(_broker.IsDisposed, _broker);
         await EndAsync().ConfigureAwait(false);
         Start();
         await _broker.UntilStableAsync(cancellation).ConfigureAwait(false);
@@ -160,7 +159,6 @@ public sealed class EmbeddedNode : IEmbedding
 
     internal async Task RemoveAsync()
     {
-        _isRemoved = true;
         try
         {
             await EndAsync().ConfigureAwait(false);

@@ -82,5 +82,6 @@ public sealed class FaultTests
         await broker.DisposeAsync();
         await broker.DisposeAsync();
         await Should.ThrowAsync<ObjectDisposedException>(broker.Nodes[0].RestartAsync());
+        await Should.ThrowAsync<ObjectDisposedException>(broker.AdvanceTimeAsync(TimeSpan.Zero));
     }
 }

@@ -84,16 +84,16 @@ public sealed class StartTests : IDisposable
     }
 
     [Theory]
-    [InlineData(null, "definitions.json")]
     [InlineData("{ not json", "definitions.json")]
     [InlineData("""{"exchanges": [{"name": "x", "vhost": "/", "type": "wheel"}]}""", "wheel")]
-    public async Task Bad_definitions_fail_the_start_with_the_reason(string? text, string reason)
-    {
-        string file = text is null ? Path.Combine(_folder.FullName, "definitions.json") : Write(text);
-
-        (await Should.ThrowAsync<InvalidOperationException>(EmbeddedBroker.StartAsync(new() { DefinitionsFile = file })))
+    public async Task Bad_definitions_fail_the_start_with_the_reason(string text, string reason) =>
+        (await Should.ThrowAsync<InvalidOperationException>(EmbeddedBroker.StartAsync(new() { DefinitionsFile = Write(text) })))
             .Message.ShouldContain(reason);
-    }
+
+    [Fact]
+    public async Task Missing_definitions_are_refused() =>
+        (await Should.ThrowAsync<ArgumentException>(EmbeddedBroker.StartAsync(new() { DefinitionsFile = "nowhere.json" })))
+            .Message.ShouldContain("nowhere.json, which does not exist");
 
     [Theory]
     [InlineData(0)]
