@@ -164,7 +164,8 @@ public sealed class FootprintTests
         using EngineSnapshot snapshot = _engine.Capture();
         long bytes = snapshot.Encode(10_000).Sum(chunk => (long)chunk.Length);
 
-        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 13 * bytes / 2);
+        // A held message takes 10 bytes here. It can take 66, if its id and its neighbour's are on both sides of a restore.
+        _engine.MaxSnapshotBytes.ShouldBeInRange(bytes, 67 * bytes / 10);
     }
 
     private void Fill(int queues, int messages, int held, int keys, int consumers)

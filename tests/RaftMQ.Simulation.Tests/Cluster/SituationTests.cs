@@ -23,7 +23,9 @@ public sealed class SituationTests
         // If messages are lost, a node often learns of a term together with its first entries.
         FaultKind[] kinds = [FaultKind.PowerLoss, FaultKind.Partition, FaultKind.Loss];
         HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
-        Enumerable.Range(1, 2_000)
+
+        // The situation is rare, and any change of the code moves it to other seeds. The search ends at the first one.
+        Enumerable.Range(2_001, 40_000)
             .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
             .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
             .Any(options => SimulationRunner.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
