@@ -40,3 +40,19 @@ jobs:
       - uses: ./.github/actions/setup
       - run: dotnet publish -c Release -o "$RUNNER_TEMP/raftmq" src/RaftMQ.Cli
       - run: RAFTMQ_CHROMIUM=$(command -v google-chrome) PUBLISHED_RAFTMQ="$RUNNER_TEMP/raftmq" scripts/browser-tests
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-2025, macos-15]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - run: dotnet test

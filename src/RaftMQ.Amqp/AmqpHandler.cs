@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Amqp.Connections;
@@ -31,14 +30,14 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
     public async Task StopAsync(TimeSpan time)
     {
         IReadOnlyList<IListedClient> clients = broker.Clients.All;
-        long began = Stopwatch.GetTimestamp();
+        long began = broker.Clock.GetTimestamp();
         for (int i = 0; i < clients.Count; i++)
         {
             clients[i].Close(Refusals.Stopping);
-            TimeSpan early = (time * (i + 1) / Math.Max(clients.Count, ManyClients)) - Stopwatch.GetElapsedTime(began);
+            TimeSpan early = (time * (i + 1) / Math.Max(clients.Count, ManyClients)) - broker.Clock.GetElapsedTime(began);
             if (early > TimeSpan.Zero)
             {
-                await Task.Delay(early);
+                await Task.Delay(early, broker.Clock);
             }
         }
 

@@ -32,7 +32,7 @@ public sealed partial class MessageBroker
             return;
         }
 
-        await Setup.WaitAsync(TimeSpan.FromMilliseconds(Configuration.Replica.LeaderWaitMilliseconds), cancellation)
+        await Setup.WaitAsync(TimeSpan.FromMilliseconds(Configuration.Replica.LeaderWaitMilliseconds), Clock, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         if (!Setup.IsCompleted)

@@ -37,9 +37,9 @@ public sealed partial class MessageBroker
         EnsureInitialized(ref field, () => new OverviewStreams(Node, Monitor, Overviews, History));
 
     internal ClusterClients AllClients =>
-        EnsureInitialized(ref field, () => new ClusterClients(Peers, Configuration.Replica.Heap.Bytes));
+        EnsureInitialized(ref field, () => new ClusterClients(Peers, Configuration.Replica.Heap.Bytes, Clock));
 
-    internal NodeCensus Census => EnsureInitialized(ref field, () => new NodeCensus(Monitor, Peers));
+    internal NodeCensus Census => EnsureInitialized(ref field, () => new NodeCensus(Monitor, Peers, Clock));
 
     internal ClusterConnections AllConnections => EnsureInitialized(ref field, () => new ClusterConnections(Node, Peers));
 

@@ -20,10 +20,10 @@ public sealed partial class MessageBroker
 
     /// <summary>Creates the broker of a node. The node may start later.</summary>
     /// <param name="auditLog">Records changes and refusals.</param>
-    /// <param name="clock">Null for the system clock.</param>
-    public MessageBroker(IQueueService node, AccessOptions options, ILogger auditLog, TimeProvider? clock = null)
+    public MessageBroker(IQueueService node, AccessOptions options, ILogger auditLog)
     {
-        (Node, Options, Clock) = (node, options, clock ?? TimeProvider.System);
+        (Node, Options, Clock) = (node, options, node.Clock);
+        StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(auditLog, node, Clock);
         Passwords = new Passwords(options.PasswordIterations);
         _firstAccounts = new FirstAccounts(node, options, Passwords, Audit);
@@ -36,14 +36,14 @@ public sealed partial class MessageBroker
     /// <summary>Who may log in, and the limits of logins.</summary>
     public AccessOptions Options { get; }
 
-    /// <summary>The clock by which tokens and certificates expire.</summary>
+    /// <inheritdoc cref="IQueueService.Clock"/>
     public TimeProvider Clock { get; }
 
     /// <summary>The audit log of changes and refusals. A protocol that refuses a login by itself records that here.</summary>
     public AuditLog Audit { get; }
 
     /// <summary>The clients that keep a connection to this node.</summary>
-    public ClientDirectory Clients { get; init; } = new();
+    public ClientDirectory Clients { get; } = new();
 
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
     public EngineLimits Limits => Node.Status.Limits ?? Configuration.Replica.Limits;
@@ -72,7 +72,7 @@ public sealed partial class MessageBroker
     /// </summary>
     internal Turns StreamReads { get; } = new(16, 12);
 
-    internal StreamGaps StreamGaps { get; } = new();
+    internal StreamGaps StreamGaps { get; }
 
     /// <summary>
     /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000

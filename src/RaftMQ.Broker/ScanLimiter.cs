@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Broker;
@@ -41,9 +40,9 @@ internal sealed class ScanLimiter
         {
             return await read(state =>
             {
-                long began = Stopwatch.GetTimestamp();
+                long began = TimeProvider.System.GetTimestamp();
                 TFound found = scan(state);
-                work.TrySetResult(Stopwatch.GetElapsedTime(began));
+                work.TrySetResult(TimeProvider.System.GetElapsedTime(began));
                 return found;
             });
         }
@@ -58,7 +57,7 @@ internal sealed class ScanLimiter
         _owedPause += await work * PausePerWork;
         if (_owedPause >= _shortestPause)
         {
-            await Task.Delay(_owedPause < _longestPause ? _owedPause : _longestPause);
+            await Task.Delay(_owedPause < _longestPause ? _owedPause : _longestPause, TimeProvider.System);
             _owedPause = TimeSpan.Zero;
         }
 

@@ -67,6 +67,15 @@ public sealed class Turns(int places, int placesOfUser)
         }
     }
 
+    /// <summary>How many requests of a user wait.</summary>
+    internal int WaitingOf(string name)
+    {
+        lock (_gate)
+        {
+            return _users.GetValueOrDefault(name)?.Waiting.Count ?? 0;
+        }
+    }
+
     /// <summary>Waits for a place, which is free again when the result is disposed.</summary>
     internal async Task<IDisposable> TakeAsync(string name, CancellationToken cancellation)
     {

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli;
@@ -37,16 +38,16 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
     public void Print(ApiReply reply, Table table, string nothing)
     {
         JsonElement json = reply.Required();
-        bool isTerminal = !Console.IsOutputRedirected;
+        bool isTerminal = !CommandConsole.IsOutputRedirected;
         if (IsJson || !table.IsEmpty)
         {
             Print(json, table.Text(isTerminal));
         }
         else if (isTerminal)
         {
-            Console.Out.WriteLine(nothing);
+            CommandConsole.Out.WriteLine(nothing);
         }
     }
 
-    private void Print(JsonElement json, string text) => Console.Out.WriteLine(IsJson ? json.GetRawText() : text);
+    private void Print(JsonElement json, string text) => CommandConsole.Out.WriteLine(IsJson ? json.GetRawText() : text);
 }

@@ -45,7 +45,7 @@ internal static class ApiCommand
 
             // The first user of a container has its queues in the container's virtual host.
             string? usualHost = credentials.AssumedUser is null ? null : ClientVariables.Read("RABBITMQ_DEFAULT_VHOST");
-            using var api = new ApiClient(arguments.GetRequiredValue(url), credentials, Console.Error.WriteLine)
+            using var api = new ApiClient(arguments.GetRequiredValue(url), credentials, CommandConsole.Error.WriteLine)
             {
                 VirtualHost = inVirtualHost ? arguments.GetValue(host) ?? usualHost : null,
             };

@@ -64,15 +64,17 @@ internal static class CommandLine
     }
 
     /// <summary>Executes a command line.</summary>
+    /// <param name="redirection">Null for the streams and variables of the process. A node or a supervisor needs those.</param>
     /// <returns>The exit code.</returns>
-    public static async Task<int> RunAsync(string[] args)
+    public static async Task<int> RunAsync(string[] args, Redirection? redirection = null)
     {
+        CommandConsole.Redirection = redirection;
         try
         {
             // RabbitMQ's programs have their own syntax, and health checks start them often. So they skip the parser.
             if (args is [RabbitTools.Word, _, ..])
             {
-                await RabbitTools.RunAsync(args[1..], ClientVariables.Read, Console.Out);
+                await RabbitTools.RunAsync(args[1..], ClientVariables.Read, CommandConsole.Out);
                 return ExitCode.Ok.Value;
             }
 
@@ -88,12 +90,14 @@ internal static class CommandLine
             {
                 EnableDefaultExceptionHandler = false,
                 ProcessTerminationTimeout = null,
+                Output = CommandConsole.Out,
+                Error = CommandConsole.Error,
             };
             return await parsed.InvokeAsync(configuration);
         }
         catch (CommandFailedException failure)
         {
-            await Console.Error.WriteLineAsync($"raftmq: {failure.Message}");
+            await CommandConsole.Error.WriteLineAsync($"raftmq: {failure.Message}");
             return failure.ExitCode.Value;
         }
         catch (Exception exception)
@@ -106,7 +110,7 @@ internal static class CommandLine
     /// <returns>The exit code.</returns>
     public static ExitCode Report(object exception)
     {
-        Console.Error.WriteLine($"raftmq: internal error, please report it: {exception}");
+        CommandConsole.Error.WriteLine($"raftmq: internal error, please report it: {exception}");
         return ExitCode.InternalError;
     }
 
@@ -186,7 +190,7 @@ internal static class CommandLine
             library.Invoke(parseResult);
             if (parseResult.CommandResult.Command is CommandWithExample command)
             {
-                Console.Out.WriteLine($"Example:\n  {command.Example.ReplaceLineEndings("\n  ")}\n");
+                CommandConsole.Out.WriteLine($"Example:\n  {command.Example.ReplaceLineEndings("\n  ")}\n");
             }
 
             return ExitCode.Ok.Value;
@@ -199,7 +203,7 @@ internal static class CommandLine
 
         public override int Invoke(ParseResult parseResult)
         {
-            Console.Out.WriteLine($"raftmq {ProgramVersion.Number}");
+            CommandConsole.Out.WriteLine($"raftmq {ProgramVersion.Number}");
             return ExitCode.Ok.Value;
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using RaftMQ.Contracts;
 
@@ -172,11 +171,12 @@ internal sealed partial class ApiClient
             (uint? Leader, ulong Term) now = found.Unreached is null ? default : (found.Report.Leader, found.Report.Term);
             if (now == default || now != _which)
             {
-                (_which, _since) = (now, Stopwatch.GetTimestamp());
+                (_which, _since) = (now, TimeProvider.System.GetTimestamp());
                 return false;
             }
 
-            return Stopwatch.GetElapsedTime(_since) > MinWait + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
+            return TimeProvider.System.GetElapsedTime(_since) > MinWait
+                + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
         }
     }
 }
@@ -184,10 +184,10 @@ internal sealed partial class ApiClient
 /// <summary>A time limit that several steps share. The time runs from the creation of the deadline.</summary>
 internal sealed record Deadline(int Seconds)
 {
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly long _began = TimeProvider.System.GetTimestamp();
 
     /// <summary>The time until the deadline; negative after the deadline.</summary>
-    public double SecondsLeft => Seconds - Stopwatch.GetElapsedTime(_began).TotalSeconds;
+    public double SecondsLeft => Seconds - TimeProvider.System.GetElapsedTime(_began).TotalSeconds;
 
     /// <summary>Returns a token source that is cancelled at the deadline, but after one second at the earliest.</summary>
     public CancellationTokenSource Link(CancellationToken cancellation)

@@ -13,8 +13,7 @@ namespace RaftMQ.Client;
 /// and the requests about the cluster serve one caller at a time.
 /// </summary>
 /// <param name="nodes">
-/// The client addresses of one or more nodes. Requests go to the node of <see cref="ChooseNodeAsync"/>. The overview and the
-/// requests about the cluster also fail over later. For other requests, see <see cref="FailsOver"/>.
+/// The client addresses of one or more nodes. Requests stay with one node until it fails, and then go to the next node.
 /// </param>
 /// <param name="report">Receives a line for the user when a request is retried or a node is skipped.</param>
 internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredentials credentials, Action<string> report)
@@ -27,23 +26,24 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
 
     private readonly Dictionary<string, HttpClient> _httpByScheme = [];
 
-    /// <summary>The nodes that have responded at least once. Only requests to these nodes are retried.</summary>
+    /// <summary>The nodes that have responded at least once.</summary>
     private readonly ConcurrentDictionary<Uri, bool> _responded = [];
 
-    private Uri? _chosen = nodes is [var only] ? only : null;
-
-    /// <summary>With <see cref="FailsOver"/>: the index of the node that gets the next attempt.</summary>
+    /// <summary>The index of the node that gets the next attempt.</summary>
     private int _currentNode;
 
+    private bool _hasChosen = nodes.Count == 1;
     private bool _isDisposed;
 
     /// <summary>
-    /// Whether a failed attempt is retried on the next node, even if no node has ever responded. An application needs this. A
-    /// command stays with one node, and reports a wrong address at once.
+    /// Whether the client retries even if no node has ever responded. An application needs this, because it may start before its
+    /// cluster. A command looks for a node that is ready instead, and reports a wrong address at once.
     /// </summary>
-    public bool FailsOver { get; init; }
+    public bool WaitsForCluster { get; init; }
 
-    /// <summary>How long a request is retried. With <see cref="FailsOver"/>, the time runs from the first failure.</summary>
+    /// <summary>
+    /// How long a request is retried. With <see cref="WaitsForCluster"/>, the time runs from the first failure.
+    /// </summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(MaxRetrySeconds);
 
     /// <summary>The default timeout of one attempt. A minute is enough for a purge of many messages.</summary>
@@ -72,18 +72,24 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     public async Task<Uri> ChooseNodeAsync(CancellationToken cancellation)
     {
         var probe = new ApiRequest(HttpMethod.Get, "/healthz/ready") { Timeout = SkipTimeout };
-        for (int i = 0; _chosen is null && i < nodes.Count; i++)
+        for (int i = 0; !_hasChosen && i < nodes.Count; i++)
         {
             ApiReply reply = await SendOnceAsync(nodes[i], probe, cancellation);
             if (reply.Status == HttpStatusCode.OK)
             {
-                return _chosen = nodes[i];
+                return Choose(i);
             }
 
             report(reply.Status is null ? reply.Problem : $"{AuthorityOf(nodes[i])} is not ready");
         }
 
-        return _chosen ??= nodes.FirstOrDefault(_responded.ContainsKey) ?? nodes[0];
+        return _hasChosen ? nodes[_currentNode] : Choose(Math.Max(0, nodes.ToList().FindIndex(_responded.ContainsKey)));
+
+        Uri Choose(int index)
+        {
+            (_currentNode, _hasChosen) = (index, true);
+            return nodes[index];
+        }
     }
 
     /// <inheritdoc/>
@@ -99,24 +105,22 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
         }
     }
 
-    /// <summary>Sends a request to the chosen node, and retries while that is safe and can help.</summary>
+    /// <summary>Sends a request to the current node, and retries while that is safe and can help.</summary>
     internal async Task<ApiReply<T>> SendAsync<T>(ApiRequest request, CancellationToken cancellation)
         where T : class
     {
-        long? began = null;
-        if (FailsOver)
+        if (!WaitsForCluster)
         {
-            return new ApiReply<T>(await RetryAsync(
-                () => SendToCurrentNodeAsync(request, cancellation), MayRetry, (int)RetryTimeout.TotalSeconds, cancellation));
+            await ChooseNodeAsync(cancellation);
         }
 
-        Uri node = await ChooseNodeAsync(cancellation);
-        began = Clock.GetTimestamp();
+        long? began = WaitsForCluster ? null : Clock.GetTimestamp();
         return new ApiReply<T>(await RetryAsync(
-            async () => WithAdvice(await SendOnceAsync(node, request, cancellation), node),
-            reply => _responded.ContainsKey(node) && MayRetry(reply), (int)RetryTimeout.TotalSeconds, cancellation));
+            () => SendToCurrentNodeAsync(request, cancellation), MayRetry, (int)RetryTimeout.TotalSeconds, cancellation,
+            attemptsInARow: nodes.Count));
 
-        bool MayRetry(ApiReply reply) => (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent)
+        bool MayRetry(ApiReply reply) => (WaitsForCluster || !_responded.IsEmpty)
+            && (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent)
             && Clock.GetElapsedTime(began ??= Clock.GetTimestamp()) + RetryInterval <= RetryTimeout;
     }
 
@@ -168,8 +172,10 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     /// retried.
     /// </summary>
     /// <param name="seconds">The time limit, only for the message to the user. The caller enforces the limit.</param>
+    /// <param name="attemptsInARow">The attempts between two pauses. A fail-over tries every node before it pauses.</param>
     private async Task<ApiReply> RetryAsync(
-        Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation)
+        Func<Task<ApiReply>> attempt, Func<ApiReply, bool> mayRetry, int seconds, CancellationToken cancellation,
+        int attemptsInARow = 1)
     {
         bool followsUnknown = false;
         for (int attempts = 1; ; attempts++)
@@ -186,8 +192,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
                 report($"{reply.Problem} ; repeating it for {seconds} s at most");
             }
 
-            // A fail-over tries every node before it pauses.
-            if (!FailsOver || attempts % nodes.Count == 0)
+            if (attempts % attemptsInARow == 0)
             {
                 await Task.Delay(RetryInterval, Clock, cancellation);
             }
@@ -211,7 +216,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
             Interlocked.CompareExchange(ref _currentNode, (index + 1) % nodes.Count, index);
         }
 
-        return reply;
+        return WaitsForCluster ? reply : WithAdvice(reply, nodes[index]);
     }
 
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>

@@ -42,7 +42,7 @@ public sealed record PublishOptions
     {
         (string Name, JsonNode? Value)[] fields =
         [
-            ("delayMs", (long?)Delay?.TotalMilliseconds), ("timeToLiveMs", (long?)TimeToLive?.TotalMilliseconds),
+            ("delayMs", Delay?.WholeMs()), ("timeToLiveMs", TimeToLive?.WholeMs()),
             ("priority", Priority), ("group", Group), ("deduplicationId", DeduplicationId), ("contentType", ContentType),
             ("messageId", MessageId), ("correlationId", CorrelationId), ("replyTo", ReplyTo), ("type", Type),
             ("headers", Headers is null ? null : new JsonObject(Headers.Select(ToJsonHeader))), ("routingKey", routingKey),
@@ -60,4 +60,11 @@ public sealed record PublishOptions
             double number when double.IsFinite(number) => JsonValue.Create(number),
             _ => throw new ArgumentException($"The header {header.Key} must be a string, bool, int, long or finite double."),
         });
+}
+
+internal static class Durations
+{
+    /// <summary>Rounds away from zero, so that a short duration does not become 0, which has a meaning of its own.</summary>
+    public static long WholeMs(this TimeSpan duration) =>
+        Math.Sign(duration.Ticks) * (long)Math.Ceiling(Math.Abs(duration.TotalMilliseconds));
 }

@@ -29,7 +29,7 @@ public sealed partial class RaftMQClient : IDisposable
         _log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<RaftMQClient>();
         _api = new ApiClient([.. options.Nodes], options.ToCredentials(), LogRetry)
         {
-            FailsOver = true,
+            WaitsForCluster = true,
             VirtualHost = options.VirtualHost,
             RequestTimeout = options.RequestTimeout,
             RetryTimeout = options.RetryTimeout,
@@ -85,8 +85,8 @@ public sealed partial class RaftMQClient : IDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(wait, TimeSpan.FromMinutes(1));
-        long leaseMs = (long?)visibilityTimeout?.TotalMilliseconds ?? ReceiveMessagesRequest.DefaultVisibilityTimeoutMs;
-        var request = new ReceiveMessagesRequest(maxMessages, leaseMs, (int)wait.TotalMilliseconds);
+        long leaseMs = visibilityTimeout?.WholeMs() ?? ReceiveMessagesRequest.DefaultVisibilityTimeoutMs;
+        var request = new ReceiveMessagesRequest(maxMessages, leaseMs, (int)wait.WholeMs());
         ReceiveResponse response =
             await ValueAsync(() => _api.ReceiveAsync(Name(queue), request, cancellationToken)).ConfigureAwait(false);
         return [.. response.Messages.Select(message => new ReceivedMessage(queue, message))];
@@ -180,8 +180,8 @@ public sealed partial class RaftMQClient : IDisposable
         {
             Outcome = outcome,
             Receipts = [message.Properties.Receipt],
-            DelayMs = (long?)delay?.TotalMilliseconds,
-            VisibilityTimeoutMs = (long?)lease?.TotalMilliseconds,
+            DelayMs = delay?.WholeMs(),
+            VisibilityTimeoutMs = lease?.WholeMs(),
         };
         ApiReply reply = await Detached(() => _api.SettleAsync(Name(message.Queue), request, cancellation));
         if (reply.Kind != ReplyKind.Done && !reply.Is(Reason.StaleReceipt))

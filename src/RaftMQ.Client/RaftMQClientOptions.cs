@@ -77,6 +77,6 @@ public sealed class RaftMQClientOptions
         Authorities = CertificateAuthorities is null ? null : new(CertificateAuthorities),
         AllowsInsecure = AllowInsecure,
         ConnectTimeout = RequestTimeout,
-        ExplainsRefusedLogin = false,
+        IsOfCommand = false,
     };
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Client;
 using RaftMQ.Consensus;
 using RaftMQ.Queues;
@@ -116,7 +115,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         await _advancing.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            Moment now = await SkipToAsync((FindLeader()?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
+            Moment now = await SkipToAsync((FindLeader()?.Status?.LogTimeMs ?? 0) + 1, cancellation).ConfigureAwait(false);
             Clock.Advance(duration);
 
             // A message expires one millisecond after its deadline.
@@ -192,17 +191,18 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <summary>Waits until consumers have settled what a step has given them. The next step could end a lease.</summary>
     private async Task<(Moment Now, bool AreDone)> AwaitConsumersAsync(Moment before, Moment now, CancellationToken cancellation)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
         long? busyAt = null;
-        for (long delivered = before.Delivered; Stopwatch.GetElapsedTime(began) < ConsumerPatience; delivered = now.Delivered)
+        for (long delivered = before.Delivered; TimeProvider.System.GetElapsedTime(began) < ConsumerPatience; delivered =
+            now.Delivered)
         {
             // The log has this entry after the requests that the step has caused.
             now = await SkipToAsync(now.TimeMs + 1, cancellation).ConfigureAwait(false);
             if (now.Held > before.Held || now.Delivered != delivered)
             {
-                busyAt = Stopwatch.GetTimestamp();
+                busyAt = TimeProvider.System.GetTimestamp();
             }
-            else if (busyAt is not { } last || Stopwatch.GetElapsedTime(last) > ConsumerPause)
+            else if (busyAt is not { } last || TimeProvider.System.GetElapsedTime(last) > ConsumerPause)
             {
                 return (now, true);
             }
@@ -212,7 +212,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     }
 
     /// <summary>Moves log time forward, and waits until nothing is due up to that time.</summary>
-    private async Task<Moment> SkipToAsync(long timeMs, CancellationToken cancellation)
+    internal async Task<Moment> SkipToAsync(long timeMs, CancellationToken cancellation)
     {
         Moment? reached = null;
         await UntilAsync(
@@ -228,7 +228,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
 
     private async Task UntilAsync(Func<ValueTask<bool>> condition, string otherwise, CancellationToken cancellation)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
         while (true)
         {
             foreach (EmbeddedNode node in Nodes)
@@ -241,13 +241,13 @@ public sealed class EmbeddedBroker : IAsyncDisposable
                 return;
             }
 
-            if (Stopwatch.GetElapsedTime(began) > Patience)
+            if (TimeProvider.System.GetElapsedTime(began) > Patience)
             {
                 throw new InvalidOperationException(
                     $"{otherwise} within {Patience.TotalSeconds} s; set LoggerFactory in the options to see why");
             }
 
-            await Task.Delay(1, cancellation).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromMilliseconds(1), TimeProvider.System, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -255,7 +255,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
     /// <param name="DueMs">The next deadline.</param>
     /// <param name="Held">The messages that consumers hold, in all queues.</param>
     /// <param name="Delivered">All deliveries so far.</param>
-    private sealed record Moment(long TimeMs, long DueMs, long Held, long Delivered);
+    internal sealed record Moment(long TimeMs, long DueMs, long Held, long Delivered);
 }
 
 /// <summary>The wall clock of the nodes: the real one, plus the time that the test has advanced.</summary>

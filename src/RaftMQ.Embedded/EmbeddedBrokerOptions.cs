@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Embedded;
 
@@ -23,4 +24,7 @@ public sealed record EmbeddedBrokerOptions
 
     /// <summary>Gets the log lines of the nodes; null for none. The broker does not dispose it.</summary>
     public ILoggerFactory? LoggerFactory { get; init; }
+
+    /// <summary>Changes the plan of a node before each start. RaftMQ's own tests set limits and inject faults here.</summary>
+    internal Func<NodePlan, NodePlan> Configure { get; init; } = plan => plan;
 }

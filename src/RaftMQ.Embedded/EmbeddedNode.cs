@@ -19,7 +19,7 @@ namespace RaftMQ.Embedded;
 /// One node of an <see cref="EmbeddedBroker"/>. It keeps its addresses and its data when it restarts. Each fault waits until the
 /// remaining nodes have a leader, if they are a majority. Cause one fault at a time.
 /// </summary>
-public sealed class EmbeddedNode : IEmbedding
+public sealed class EmbeddedNode
 {
     /// <summary>Longer than in production, because the tests of a process keep its cores busy.</summary>
     private const int ElectionTimeoutMs = 1_000;
@@ -56,12 +56,10 @@ public sealed class EmbeddedNode : IEmbedding
     public bool IsCutOff => _isCutOff;
 
     /// <summary>Null while the node is killed, or opens its ports.</summary>
-    internal NodeStatus? Status => _life?.Node?.Status;
+    internal NodeStatus? Status => Host?.Node.Status;
 
-    /// <summary>An estimate of the log time; 0 if the node does not know it.</summary>
-    internal long LogTimeMs => Status?.LogTimeOffsetMs + Environment.TickCount64 ?? 0;
-
-    IFileSystem? IEmbedding.Disk => _disk;
+    /// <inheritdoc cref="Status"/>
+    internal NodeHost? Host => _life?.Host;
 
     /// <summary>Ends the node as a crash would. It hands nothing over, and aborts the connections of its clients.</summary>
     /// <exception cref="InvalidOperationException">The node had failed by itself.</exception>
@@ -103,10 +101,6 @@ public sealed class EmbeddedNode : IEmbedding
         return _broker.UntilStableAsync(cancellation);
     }
 
-    IPeerNetwork IEmbedding.Wrap(IPeerNetwork network) => new Network(network, this);
-
-    void IEmbedding.OnStarted(RaftNode node, MessageBroker broker) => _life?.OnStarted(node, broker);
-
     internal void Start()
     {
         var life = new Life(new NodeLogs(_broker.Options.LoggerFactory, Id));
@@ -115,14 +109,14 @@ public sealed class EmbeddedNode : IEmbedding
         // The threads and timers of the node must not keep the context of the test that has started it.
         using (ExecutionContext.SuppressFlow())
         {
-            life.Running = Task.Run(() => NodeProcess.RunAsync(Plan(), life.Logs, life.Stop));
+            life.Running = Task.Run(() => life.RunAsync(_broker.Options.Configure(Plan()), _disk));
         }
     }
 
     /// <summary>Whether the node serves clients under a leader.</summary>
     internal async Task<bool> ServesAsync(EmbeddedNode leader)
     {
-        if (_life is not { Broker: { } broker, Node.Status: { Serving.HasEnded: false } status }
+        if (Host is not { Broker: MessageBroker broker, Node.Status: { Serving.HasEnded: false } status }
             || status.Leader?.Value != leader.Id || broker.Monitor.WhyNotReady() is not null)
         {
             return false;
@@ -138,7 +132,7 @@ public sealed class EmbeddedNode : IEmbedding
     /// <summary>Asks the node to skip to a log time, and reads its state. Returns the default if the node cannot read.</summary>
     internal async Task<T?> SkipTimeAsync<T>(long timeMs, Func<QueueEngine, T?> read, CancellationToken cancellation)
     {
-        if (_life?.Node is not { } node)
+        if (Host?.Node is not { } node)
         {
             return default;
         }
@@ -199,7 +193,7 @@ public sealed class EmbeddedNode : IEmbedding
             {
                 Node = new NodeId((uint)Id),
                 Members = [.. nodes.Select(node => new Member(new NodeId((uint)node.Id), 0, $"{node._peers}", $"{node._http}"))],
-                WallClock = _broker.Clock,
+                Clock = _broker.Clock,
 
                 // The heap belongs to the host. An idle cluster would notice a partition only after seconds.
                 Replica = MemoryShares.Node.Replica with
@@ -217,7 +211,7 @@ public sealed class EmbeddedNode : IEmbedding
 
             // The instruments belong to the process, so they would mix the figures of all nodes.
             MetricsEnabled = false,
-            Embedding = this,
+            WrapNetwork = network => new Network(network, this),
         };
     }
 
@@ -251,11 +245,23 @@ public sealed class EmbeddedNode : IEmbedding
 
         public Task Running { get; set; } = Task.CompletedTask;
 
-        public RaftNode? Node { get; private set; }
+        public NodeHost? Host { get; private set; }
 
-        public MessageBroker? Broker { get; private set; }
-
-        public void OnStarted(RaftNode node, MessageBroker broker) => (Node, Broker) = (node, broker);
+        public async Task RunAsync(NodePlan plan, IFileSystem? disk)
+        {
+            using var killed = new CancellationTokenSource();
+            await using var host = new NodeHost(plan, logs);
+            await host.OpenAsync(killed.Token);
+            Task starting = host.StartAsync(disk ?? NodeProcess.OpenFolder(plan, logs.CreateLogger("RaftMQ.Server")), Stop);
+            Host = host;
+            await Task.WhenAny(host.Node.Completion, Stop.Requested);
+            await host.KillAsync(killed);
+            await starting;
+            if (await host.Node.Completion is { Reason: not NodeEndReason.Stopped } end)
+            {
+                throw (Exception?)end.FailedEntry ?? new CommandFailedException(ExitCode.InternalError, end.Message);
+            }
+        }
     }
 
     /// <summary>The production network, except that it drops the messages of a node that is cut off.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Broker;
@@ -22,11 +23,19 @@ namespace RaftMQ.Http;
 /// <summary>The HTTP API of a node: <c>/v1</c>, the course API, health checks, metrics, and RabbitMQ's management API.</summary>
 public static class HttpApi
 {
+    /// <summary>
+    /// The route table is immutable, and its handlers find their node in the request. So all nodes of a process share one table.
+    /// Building it is most of the time that an embedded node needs to start.
+    /// </summary>
+    private static readonly Lazy<(RequestDelegate HandleAsync, EndpointDataSource Routes)> _routing = new(BuildRouting);
+
+    /// <summary>All routes of a node.</summary>
+    internal static IEnumerable<RouteEndpoint> Routes => _routing.Value.Routes.Endpoints.OfType<RouteEndpoint>();
+
     /// <summary>Adds the services that <see cref="Use"/> needs.</summary>
     public static IServiceCollection AddHttpApi(this IServiceCollection services) => services
         .AddRoutingCore()
         .ConfigureHttpJsonOptions(json => HttpJson.Configure(json.SerializerOptions))
-        .AddSingleton(application => new OpenApiEndpoint.Cache(application))
         .AddScoped(_ => new ApiRequest())
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Service)
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!);
@@ -40,16 +49,25 @@ public static class HttpApi
         app.Use(ConsolePages.HandleAsync);
         app.Use(OtherSites.HandleAsync);
         app.Use(CourseEndpoints.RequireExactPathAsync);
+        app.Run(_routing.Value.HandleAsync);
+    }
+
+    private static (RequestDelegate, EndpointDataSource) BuildRouting()
+    {
+        ServiceProvider services = new ServiceCollection().AddLogging().AddMetrics().AddHttpApi()
+            .AddSingleton(new DiagnosticListener(nameof(HttpApi))).BuildServiceProvider();
+        var app = new ApplicationBuilder(services);
         app.UseRouting();
-        app.Use(new AccessMiddleware(service).HandleAsync);
+        app.Use(AccessMiddleware.HandleAsync);
         app.Use(QueryCheck.HandleAsync);
         app.UseEndpoints(routes =>
         {
             Map(routes);
-            ManagementApi.Map(routes, service);
+            ManagementApi.Map(routes);
             routes.Complete();
         });
         app.Run(context => throw new ProblemException(ErrorMiddleware.NotFound(context)));
+        return (app.Build(), services.GetRequiredService<EndpointDataSource>());
     }
 
     /// <summary>Maps all routes that the OpenAPI document describes. The document lists the routes in this order.</summary>

@@ -13,13 +13,18 @@ public sealed class HttpService : IHttpLoad
     public HttpService(MessageBroker broker, ClientConnections connections)
     {
         (Access, Connections) = (broker, connections);
-        Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientTimeout);
-        Lists = new ListGate(connections.Options);
+        Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientTimeout, broker.Clock);
+        Lists = new ListGate(connections.Options, broker.Clock);
         broker.Monitor.Http = this;
     }
 
     /// <summary>The scheme of the client addresses of all members.</summary>
     public string Scheme { get; init; } = Uri.UriSchemeHttp;
+
+    /// <summary>
+    /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
+    /// </summary>
+    internal Turns Imports { get; } = new(1, 1);
 
     /// <summary>The broker, which logs in the clients and creates their sessions.</summary>
     public MessageBroker Access { get; }

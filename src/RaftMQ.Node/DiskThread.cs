@@ -15,7 +15,7 @@ internal sealed class DiskThread(
 {
     private readonly Inbox<DiskWork> _inbox = new(isUrgent, load);
     private readonly List<DiskResult> _results = [];
-    private readonly BackgroundTimer _timer = new(Environment.TickCount64);
+    private readonly BackgroundTimer _timer = new(TimeProvider.System.NowMs());
     private DiskThread? _other;
     private Thread? _thread;
     private volatile bool _isStopping;
@@ -65,7 +65,7 @@ internal sealed class DiskThread(
                 work.Clear();
                 Deliver();
 
-                hasMore = worker.WorkInBackground(_timer.Update(Environment.TickCount64, hasWork), _results);
+                hasMore = worker.WorkInBackground(_timer.Update(TimeProvider.System.NowMs(), hasWork), _results);
                 Volatile.Write(ref _gauge, gauge());
                 Deliver();
             }

@@ -7,11 +7,14 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node;
 
 /// <summary>
-/// The operations that the broker needs from a node. <see cref="RaftNode"/> implements them; tests have an implementation without
-/// Raft. All members are thread-safe. A cancelled token means that the client has disconnected.
+/// The operations that the broker needs from a node. <see cref="RaftNode"/> implements them; tests wrap it to inject
+/// faults. All members are thread-safe. A cancelled token means that the client has disconnected.
 /// </summary>
 public interface IQueueService
 {
+    /// <summary>The clock of everything that the broker does for its clients: heartbeats, timeouts, retries, tokens.</summary>
+    TimeProvider Clock { get; }
+
     /// <summary>The current state of the node. Never blocks.</summary>
     NodeStatus Status { get; }
 

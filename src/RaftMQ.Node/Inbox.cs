@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Node;
@@ -84,9 +83,10 @@ internal sealed class Inbox<T>(bool isUrgent = true, ThreadLoad? load = null)
 
         if (!TrySwap(ref taken, willSleep: timeoutMs > 0) && timeoutMs > 0)
         {
-            long began = Stopwatch.GetTimestamp();
+            long began = TimeProvider.System.GetTimestamp();
             _arrived.WaitOne(timeoutMs);
-            _shortSleeps = Stopwatch.GetElapsedTime(began) < ShortSleep ? Math.Min(_shortSleeps + 1, ShortSleepsBeforeSpin) : 0;
+            _shortSleeps =
+                TimeProvider.System.GetElapsedTime(began) < ShortSleep ? Math.Min(_shortSleeps + 1, ShortSleepsBeforeSpin) : 0;
             TrySwap(ref taken, willSleep: false);
         }
 

@@ -47,11 +47,8 @@ public sealed record NodeOptions
     /// <summary>The maximum size of the data folder; null if the folder may use the whole disk.</summary>
     public long? DiskBudgetBytes { get; init; }
 
-    /// <summary>The clock of <see cref="RaftNode.Threads"/>. It has no effect on the work of the node.</summary>
-    public TimeProvider LoadClock { get; init; } = TimeProvider.System;
-
-    /// <summary>The source of the replica's dates. Its timestamps and timers are not used.</summary>
-    public TimeProvider WallClock { get; init; } = TimeProvider.System;
+    /// <summary>The clock of Raft's ticks, of log time and of dates.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>
     /// Returns the settings for opening the log. Recovery loads only a small tail: its entries are old, and the open folder keeps

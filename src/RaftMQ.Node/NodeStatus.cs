@@ -97,16 +97,20 @@ public sealed record NodeStatus
     /// </summary>
     public ServingPeriod? Serving { get; init; }
 
-    /// <summary>
-    /// When <see cref="IsCaughtUp"/> was last true, as <see cref="Environment.TickCount64"/>; null if it never was.
-    /// </summary>
+    /// <summary>The clock of the node, from which <see cref="BehindMs"/> and <see cref="LogTimeMs"/> come.</summary>
+    public TimeProvider Clock { private get; init; } = TimeProvider.System;
+
+    /// <summary>When <see cref="IsCaughtUp"/> was last true, on the node's clock; null if it never was.</summary>
     public long? CaughtUpAtMs { get; init; }
 
-    /// <summary>
-    /// The difference between the log time and <see cref="Environment.TickCount64"/>. The sum of this value and the current tick
-    /// count estimates the current log time. Null unless <see cref="IsCaughtUp"/> is true.
-    /// </summary>
+    /// <summary>For how long the node has not been caught up; null if it never was.</summary>
+    public long? BehindMs => IsCaughtUp ? 0 : Clock.NowMs() - CaughtUpAtMs;
+
+    /// <summary>The log time minus the node's clock. Null unless <see cref="IsCaughtUp"/> is true.</summary>
     public long? LogTimeOffsetMs { get; init; }
+
+    /// <summary>An estimate of the current log time. Null unless <see cref="IsCaughtUp"/> is true.</summary>
+    public long? LogTimeMs => LogTimeOffsetMs + Clock.NowMs();
 
     /// <summary>The dates of log times, as far as this node has applied the log.</summary>
     public LogCalendar Calendar { get; init; } = LogCalendar.Initial;

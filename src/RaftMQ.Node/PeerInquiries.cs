@@ -17,6 +17,7 @@ public sealed class PeerInquiries
     private readonly IPeerNetwork _network;
     private readonly Func<ServerIdentity> _self;
     private readonly ILogger _logger;
+    private readonly TimeProvider _clock;
     private readonly ConcurrentDictionary<NodeId, ServerId> _linked = [];
     private readonly ConcurrentDictionary<(ServerId, ulong), TaskCompletionSource<ReadOnlyMemory<byte>>> _waiting = [];
 
@@ -27,8 +28,8 @@ public sealed class PeerInquiries
     private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
     private int _responding;
 
-    internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger) =>
-        (_network, _self, _logger) = (network, self, logger);
+    internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger, TimeProvider clock) =>
+        (_network, _self, _logger, _clock) = (network, self, logger, clock);
 
     /// <summary>Handles a question, on the thread pool. While this is null, no question gets a reply.</summary>
     public Func<ReadOnlyMemory<byte>, Task<byte[]>>? Responder { get; set; }
@@ -52,7 +53,7 @@ public sealed class PeerInquiries
                 return null;
             }
 
-            return await response.Task.WaitAsync(timeout).ConfigureAwait(false);
+            return await response.Task.WaitAsync(timeout, _clock).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

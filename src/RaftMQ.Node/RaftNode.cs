@@ -67,11 +67,11 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _network = network;
         _logger = logger;
         _report = report;
-        _loads = new ThreadLoads(options.LoadClock);
+        _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
         _received = new BodyBudget(options.MaxReceivedBytes);
-        _status = new StatusPublisher(options.Node);
-        Inquiries = new PeerInquiries(network, () => Status.Identity, logger);
+        _status = new StatusPublisher(options.Node, options.Clock);
+        Inquiries = new PeerInquiries(network, () => Status.Identity, logger, options.Clock);
     }
 
     /// <summary>Questions to and from other nodes.</summary>
@@ -79,6 +79,9 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     /// <summary>The load of the replica thread, the log thread and the disk thread.</summary>
     public IReadOnlyList<ThreadLoad> Threads => [_loads.Replica, _loads.Log, _loads.Disk];
+
+    /// <inheritdoc/>
+    public TimeProvider Clock => _options.Clock;
 
     /// <inheritdoc/>
     public NodeStatus Status => _status.Current;
@@ -207,7 +210,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public Task StopAsync(bool handOver) => StopAsync(new StopInput(handOver));
 
     /// <summary>Stops the node after its current turn, as a crash would. The outcome of requests in flight is unknown.</summary>
-    public Task KillAsync() => StopAsync(ReplicaHost.Kill);
+    public Task KillAsync() => StopAsync(new KillInput());
 
     /// <inheritdoc cref="SkipTimeInput"/>
     /// <remarks>Only a leader obeys. The method does not wait.</remarks>
@@ -253,7 +256,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         }
     }
 
-    private async Task StopAsync(StopInput stop)
+    private async Task StopAsync(ClientInput stop)
     {
         if (Interlocked.Exchange(ref _stopRequested, 1) == 0)
         {
@@ -376,7 +379,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         PendingRequest<TResult> request, CancellationToken cancellation)
     {
         var timeout = TimeSpan.FromMilliseconds(_options.Replica.LeaderWaitMilliseconds);
-        await Task.WhenAny(_status.Recovered, Task.Delay(timeout, cancellation)).ConfigureAwait(false);
+        await Task.WhenAny(_status.Recovered, Task.Delay(timeout, Clock, cancellation)).ConfigureAwait(false);
         if (_status.Recovered.IsCompleted)
         {
             return await PostAsync(request, cancellation).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using RaftMQ.Consensus;
 using RaftMQ.Node.Telemetry;
@@ -36,9 +35,8 @@ internal sealed class ReplicaHost : IReplicaPorts
     private readonly QueueReplica _replica;
     private readonly StartProgress _progress;
     private readonly StageTimer _stages;
-    private readonly TimeProvider _wallClock;
+    private readonly TimeProvider _clock;
     private Exception? _diskFailure;
-    private bool _isKilled;
     private IReadOnlyDictionary<NodeId, string>? _peers;
     private SpokenVersions _versions;
 
@@ -51,20 +49,20 @@ internal sealed class ReplicaHost : IReplicaPorts
         IReadOnlyDictionary<Utf8Text, Action<MessageContent>> replies)
     {
         _replies = replies;
-        _wallClock = options.WallClock;
+        _clock = options.Clock;
         _files = files;
         _network = network;
         _logger = logger;
         _report = report;
         _inbox = inbox;
         _status = status;
-        _progress = new StartProgress(TimeProvider.System, text => Log.Starting(logger, text));
-        long started = Stopwatch.GetTimestamp();
+        _progress = new StartProgress(_clock, text => Log.Starting(logger, text));
+        long started = _clock.GetTimestamp();
         var shared = new SharedFileSystem(files);
         _folder = ReplicaFolder.Open(
             shared, options.Node, options.ForRecovery(), RandomId.Draw, _progress.OnRead, options.Joins,
             options.Replica.Understands, options.Replica.Heap);
-        ReportOpened(Stopwatch.GetElapsedTime(started));
+        ReportOpened(_clock.GetElapsedTime(started));
 
         var log = new LogWorker(shared, _folder);
         _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure, loads.Log);
@@ -73,15 +71,12 @@ internal sealed class ReplicaHost : IReplicaPorts
         _disk = new DiskThread(
             "raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure, loads.Disk);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);
-        var now = new ClockInput(MonotonicMs(), WallMs());
+        var now = new ClockInput(_clock.NowMs(), WallMs());
         _replica = new QueueReplica(options.ForReplica(), _folder.Identity, _folder.Recovered, _folder.Restored, now, this);
         _stages = new StageTimer(_replica.Core);
         _replica.OnInput = OnInput;
         _versions = Versions;
     }
-
-    /// <summary>A stop that does not wait for the requests in flight.</summary>
-    public static StopInput Kill { get; } = new(HandOver: false);
 
     /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity => _replica.Identity;
@@ -130,17 +125,17 @@ internal sealed class ReplicaHost : IReplicaPorts
             {
                 if (inputs.Count == 0)
                 {
-                    int waitMs = _replica.HasWork ? 0 : (int)Math.Max(0, _replica.NextTickMs - MonotonicMs());
+                    int waitMs = _replica.HasWork ? 0 : (int)Math.Max(0, _replica.NextTickMs - _clock.NowMs());
                     _inbox.Take(ref inputs, waitMs);
                 }
 
                 _stages.BeginTurn();
-                ReplicaEnd? end = _replica.Step(inputs, MonotonicMs(), WallMs());
+                ReplicaEnd? end = _replica.Step(inputs, _clock.NowMs(), WallMs());
                 _stages.UpdateIndexes();
                 UpdateNetwork();
                 _progress.OnApplied(_replica.AppliedIndex, _replica.Core.Log.Last.Index);
                 _status.OnTurn(_replica, new DiskGauges(_log.Gauge, _disk.Gauge));
-                if (end is not null || _isKilled)
+                if (end is not null)
                 {
                     return EndOf(end);
                 }
@@ -164,7 +159,6 @@ internal sealed class ReplicaHost : IReplicaPorts
 
     private void OnInput(ReplicaInput input)
     {
-        _isKilled |= ReferenceEquals(input, Kill);
         _stages.OnInput(input);
         ReplicaCounters.Record(input);
     }
@@ -239,10 +233,7 @@ internal sealed class ReplicaHost : IReplicaPorts
         }
     }
 
-    /// <summary>The replica's monotonic clock, in milliseconds. The clock keeps running while the process is paused.</summary>
-    public static long MonotonicMs() => Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000);
-
-    private long WallMs() => _wallClock.GetUtcNow().ToUnixTimeMilliseconds();
+    private long WallMs() => _clock.GetUtcNow().ToUnixTimeMilliseconds();
 
     bool IReplicaPorts.Send(PeerMessage message) => _network.TrySend(message);
 

@@ -5,7 +5,7 @@ namespace RaftMQ.Node;
 /// this node. A connection belongs to one period and must be closed when that period ends, because the cluster may then give the
 /// connection's messages to other consumers (docs/decisions/0031). All public members are thread-safe.
 /// </summary>
-public sealed class ServingPeriod
+public sealed class ServingPeriod(TimeProvider clock)
 {
     /// <summary>
     /// The time that is added to the timer, so that the timer never fires before the period ends. Timers use a coarser clock than
@@ -14,7 +14,7 @@ public sealed class ServingPeriod
     private const int TimerMarginMs = 20;
 
     // Never disposed: its timer ends by itself, and connections may still use its token.
-    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _ended = new(Timeout.InfiniteTimeSpan, clock);
     private readonly TaskCompletionSource<ServingPeriod> _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _untilMs = long.MaxValue;
 
@@ -26,7 +26,7 @@ public sealed class ServingPeriod
     {
         get
         {
-            if (ReplicaHost.MonotonicMs() >= Volatile.Read(ref _untilMs))
+            if (clock.NowMs() >= Volatile.Read(ref _untilMs))
             {
                 End();
             }
@@ -59,7 +59,7 @@ public sealed class ServingPeriod
             return this;
         }
 
-        long leftMs = Math.Max(0, untilMs - ReplicaHost.MonotonicMs());
+        long leftMs = Math.Max(0, untilMs - clock.NowMs());
         if (!HasEnded)
         {
             Volatile.Write(ref _untilMs, untilMs);
@@ -72,7 +72,7 @@ public sealed class ServingPeriod
             return this;
         }
 
-        ServingPeriod next = new ServingPeriod().Continue(untilMs);
+        ServingPeriod next = new ServingPeriod(clock).Continue(untilMs);
         _next.SetResult(next);
         return next;
     }

@@ -5,7 +5,7 @@ using RaftMQ.Storage.Identity;
 namespace RaftMQ.Node;
 
 /// <summary>Publishes a new <see cref="NodeStatus"/> after each turn of the replica's loop that has changed the status.</summary>
-internal sealed class StatusPublisher(NodeId node)
+internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
 {
     /// <summary>
     /// The granularity of the memory gauge. A change of the memory in use within one step does not cause a new status.
@@ -19,7 +19,8 @@ internal sealed class StatusPublisher(NodeId node)
     private NodeStatus _status = new()
     {
         Identity = new ServerIdentity(ClusterId.None, new ServerId(node, 0)),
-        Serving = new ServingPeriod(),
+        Serving = new ServingPeriod(clock),
+        Clock = clock,
     };
 
     /// <summary>The latest status. May be read from any thread.</summary>
@@ -68,6 +69,7 @@ internal sealed class StatusPublisher(NodeId node)
         Publish(
             new NodeStatus
             {
+                Clock = clock,
                 Phase = phase,
                 OlderCopy = core.OlderCopy,
                 Role = core.Role,
@@ -79,8 +81,8 @@ internal sealed class StatusPublisher(NodeId node)
                 AppliedIndex = replica.AppliedIndex,
                 IsCaughtUp = isCaughtUp,
                 Serving = serving,
-                CaughtUpAtMs = before.IsCaughtUp ? Environment.TickCount64 : before.CaughtUpAtMs,
-                LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - Environment.TickCount64 : null,
+                CaughtUpAtMs = before.IsCaughtUp ? clock.NowMs() : before.CaughtUpAtMs,
+                LogTimeOffsetMs = isCaughtUp ? replica.Now.Milliseconds - clock.NowMs() : null,
                 Calendar = replica.Machine.Calendar,
                 Secret = replica.Secret,
                 StateHash = isNews || before.AppliedIndex != replica.AppliedIndex ? replica.Machine.StateHash : before.StateHash,

@@ -40,6 +40,15 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
         _mayPropose = !IsUnderWay && !_rest.IsOn;
     }
 
+    /// <inheritdoc cref="SkipTimeInput"/>
+    public void SkipTo(long timeMs)
+    {
+        clocks.SkipTo(timeMs);
+
+        // The test waits for the entry, so the entry does not wait for a tick.
+        _mayPropose = !IsUnderWay;
+    }
+
     /// <summary>Proposes the entry if this node leads and something is due.</summary>
     /// <param name="isWanted">Whether an entry is wanted although nothing is due.</param>
     public void Update(bool isWanted = false)

@@ -221,11 +221,7 @@ public sealed class QueueReplica
 
         for (int i = 0; i < MaxInputsPerTurn && End is null && inputs.TryDequeue(out ReplicaInput? input); i++)
         {
-            if (input is StopInput)
-            {
-                _stopStartedMs ??= monotonicMs;
-            }
-
+            _stopStartedMs ??= input is StopInput ? monotonicMs : null;
             Handle(input);
         }
 
@@ -290,7 +286,7 @@ public sealed class QueueReplica
                 _context.UpdateTime(now);
                 break;
             case SkipTimeInput skip:
-                _clocks.SkipTo(skip.TimeMs);
+                _timer.SkipTo(skip.TimeMs);
                 break;
             case RequestGoneInput { Request: PendingChange change }:
                 _membership.Cancel(change);
@@ -360,6 +356,9 @@ public sealed class QueueReplica
                 break;
             case StopInput stop:
                 OnStop(stop.HandOver);
+                break;
+            case KillInput:
+                _context.End = new ReplicaEnd(ReplicaEndReason.Stopped);
                 break;
             default:
                 Invariant.Require(false, "every kind of input is handled");

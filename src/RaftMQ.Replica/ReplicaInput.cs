@@ -28,6 +28,9 @@ public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 /// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
+/// <summary>A test ends the node as a crash would. The replica ends at once, and sends nothing more.</summary>
+public sealed record KillInput : ClientInput;
+
 /// <summary>A test lets time pass. Log time jumps forward, and the leader appends an entry with the new time.</summary>
 /// <param name="TimeMs">The log time to reach. An earlier time has no effect.</param>
 public sealed record SkipTimeInput(long TimeMs) : ClientInput;

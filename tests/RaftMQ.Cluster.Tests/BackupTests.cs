@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>A backup of a running cluster, and a new cluster that is restored from it.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class BackupTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("raftmq-backup-").FullName;

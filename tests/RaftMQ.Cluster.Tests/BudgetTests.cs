@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests;
 /// The disk and memory budgets of real nodes. A node that has used its budget refuses publishes, and accepts them again after
 /// messages are consumed.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class BudgetTests
 {
     private const long DiskBudget = 128 * 1024 * 1024;

@@ -6,7 +6,6 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Nodes that are started exactly as the course assignment describes.</summary>
-[Collection("cluster")]
 public sealed class ClassroomTests : IDisposable
 {
     private static readonly TimeSpan LeaderWithin = TimeSpan.FromSeconds(2);

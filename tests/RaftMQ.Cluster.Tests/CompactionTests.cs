@@ -1,7 +1,7 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Nodes take snapshots and compact their logs. A node that was stopped for a long time receives a snapshot.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class CompactionTests
 {
     private const int MessageBytes = 40_000;

@@ -8,7 +8,7 @@ namespace RaftMQ.Cluster.Tests;
 /// Workers receive over <c>/v1/queues</c> from real processes. Workers and nodes die at any moment. In the end every message is
 /// accepted once. A message is redelivered only after its visibility timeout, and is then marked as redelivered.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class CompetingWorkerTests
 {
     private const string Queue = "jobs";

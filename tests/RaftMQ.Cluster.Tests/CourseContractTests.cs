@@ -4,16 +4,20 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>The request table of the course, on the leader and on a follower of a real cluster.</summary>
-[Collection("cluster")]
 public sealed class CourseContractTests
 {
     [Fact]
-    public async Task Every_node_fulfils_the_course_contract()
+    public async Task Every_node_fulfils_the_course_contract_after_the_leader_is_killed()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
-        NodeClient leader = await cluster.StartAllAsync();
-        NodeClient follower = cluster.Nodes.First(node => node != leader);
+        NodeClient killed = await cluster.StartAllAsync();
+        await killed.CreateAsync("early");
+        (await killed.PublishAsync("early", "confirmed")).IsDone.ShouldBeTrue();
+        cluster.Kill(killed.Id);
+        NodeClient leader = await cluster.LeaderAsync();
+        NodeClient follower = cluster.Nodes.First(node => node != leader && node != killed);
 
+        (await follower.PopAsync("early")).Message.ShouldBe("confirmed");
         foreach (NodeClient node in new[] { leader, follower })
         {
             string topic = $"orders {node.Id} ☃";
@@ -30,7 +34,8 @@ public sealed class CourseContractTests
         }
 
         NodeResponse topics = await follower.TopicsAsync();
-        topics.Body.ShouldBe($$"""{"success":true,"topics":["orders {{leader.Id}} ☃","orders {{follower.Id}} ☃"]}""");
+        topics.Body.ShouldBe(
+            $$"""{"success":true,"topics":["early","orders {{leader.Id}} ☃","orders {{follower.Id}} ☃"]}""");
 
         // On a busy machine the first election may need more than one term.
         ulong term = (await leader.ReportAsync())!.Term;
@@ -39,7 +44,7 @@ public sealed class CourseContractTests
         await cluster.UntilEqualAsync();
     }
 
-    [Fact]
+    [CiFact]
     public async Task Messages_keep_their_order_and_invalid_requests_change_nothing()
     {
         using var cluster = new ServeCluster(3, timeouts: ServeCluster.LongTimeouts);
@@ -61,7 +66,7 @@ public sealed class CourseContractTests
         (await leader.PopAsync("orders")).Reason.ShouldBe("empty");
     }
 
-    [Fact]
+    [CiFact]
     public async Task Leader_and_follower_refuse_every_invalid_request_without_a_log_entry()
     {
         using var cluster = new ServeCluster(
@@ -83,7 +88,7 @@ public sealed class CourseContractTests
         (after.LastLogIndex - before.LastLogIndex).ShouldBeLessThanOrEqualTo(after.Term - before.Term, cluster.Outputs());
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_retry_with_a_key_returns_the_first_result_after_a_leader_change()
     {
         using var cluster = new ServeCluster(3);

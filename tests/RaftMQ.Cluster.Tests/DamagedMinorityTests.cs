@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests;
 /// Two of five nodes are killed under load, and their files are damaged or truncated. The nodes must be repaired without message
 /// loss.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class DamagedMinorityTests
 {
     private const int Nodes = 5;

@@ -6,7 +6,6 @@ using System.Text.RegularExpressions;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary><c>raftmq dev</c> starts a whole cluster with one command, and leaves no process running.</summary>
-[Collection("cluster")]
 public sealed class DevCommandTests : IDisposable
 {
     private readonly DevProcess _run = new();

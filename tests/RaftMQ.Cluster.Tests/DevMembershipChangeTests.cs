@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>
 /// <c>raftmq dev add</c> and <c>raftmq dev remove</c> add and remove nodes of a cluster that runs in another terminal.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class DevMembershipChangeTests : IDisposable
 {
     private readonly DevProcess _run = new();

@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Follows docs/operations/recover-from-a-failed-entry.md with a program that has a bug in apply.</summary>
-[Collection("cluster")]
 public sealed partial class FailedEntryTests
 {
     private const int EntryFailed = 8;

@@ -3,7 +3,6 @@ using System.Net;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>First starts, lost disks, and folders that belong to another node.</summary>
-[Collection("cluster")]
 public sealed class FormationTests
 {
     [CiFact]

@@ -5,7 +5,7 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>A node whose disk becomes full. The test mounts a file system of 192 MiB.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class FullDiskTests : IDisposable
 {
     private const int DiskBytes = 192 * 1024 * 1024;

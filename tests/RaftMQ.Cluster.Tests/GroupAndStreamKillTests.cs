@@ -9,7 +9,7 @@ using RabbitMQ.Client.Events;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>AMQP clients of groups and of a stream, while messages are published and each node is killed in turn.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class GroupAndStreamKillTests : IAsyncDisposable
 {
     private const string Queue = "orders";

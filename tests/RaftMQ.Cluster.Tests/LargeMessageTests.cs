@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>The largest messages go through real processes like all others.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class LargeMessageTests
 {
     private const string Queue = "/v1/queues/films";

@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests;
 /// A follower is stopped while the cluster writes more than the log keeps. The follower receives the state and the message
 /// bodies, while the other nodes serve requests.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class LongAbsenceTests
 {
     private const int MessageBytes = 200_000;

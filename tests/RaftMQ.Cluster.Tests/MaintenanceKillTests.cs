@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests;
 /// running most of the time. The kills happen when the temporary files of an operation appear. The files that remain show what
 /// the kill interrupted.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class MaintenanceKillTests
 {
     private const string Snapshot = "snapshot.tmp";

@@ -1,7 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Two of three folders are lost permanently. <c>raftmq recover</c> creates a new cluster from the third one.</summary>
-[Collection("cluster")]
 public sealed class MajorityLostTests
 {
     [CiFact]

@@ -1,7 +1,7 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Nodes join, leave, replace each other and move with <c>raftmq cluster</c> under load.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class MembershipChangeTests
 {
     [CiFact]

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>A node reserves the file descriptors that it needs, however many clients connect.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class OpenFileTests
 {
     private const int LowFileLimit = 512;

@@ -8,7 +8,7 @@ namespace RaftMQ.Cluster.Tests;
 /// The leader is killed repeatedly while clients use every kind of operation. The clients retry each request until a node
 /// responds. In the end each message is in the right place, exactly once.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class OperationKillTests
 {
     private const int Clients = 6;

@@ -1,7 +1,7 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>The advice that <c>raftmq cluster</c> and the logs give about a cluster with problems.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class OperatorAdviceTests
 {
     [Fact(Explicit = true)]

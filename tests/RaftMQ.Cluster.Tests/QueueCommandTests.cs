@@ -1,7 +1,6 @@
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>The commands for queues and messages, from the terminal to a real node.</summary>
-[Collection("cluster")]
 public sealed class QueueCommandTests
 {
     private const string Titles = "queue\tready\theld\tdelayed\tparked\tconsumers\n";

@@ -4,7 +4,6 @@ using System.Text;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>The settings of a queue on a real cluster, and after a restart of all nodes.</summary>
-[Collection("cluster")]
 public sealed class QueueSettingsTests
 {
     [CiFact]

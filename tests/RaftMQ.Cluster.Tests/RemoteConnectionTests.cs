@@ -7,7 +7,6 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Any node can list and close the connections of the other nodes.</summary>
-[Collection("cluster")]
 public sealed class RemoteConnectionTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

@@ -4,7 +4,7 @@ namespace RaftMQ.Cluster.Tests;
 /// Bytes on the disk of a real node are changed. The node reports the damage and sets its folder aside, the others restore it,
 /// and no message is lost or delivered twice.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class RepairTests
 {
     private const int MessageBytes = 40_000;

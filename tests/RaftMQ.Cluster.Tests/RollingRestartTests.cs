@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>One node after the other is stopped and restarted, as in an upgrade, and no request fails.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class RollingRestartTests
 {
     private const int LargeMessages = 80;

@@ -7,7 +7,6 @@ using RabbitMQ.Client.Exceptions;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>RabbitMQ's client over TLS, against real nodes with users.</summary>
-[Collection("cluster")]
 public sealed class SecureClientTests
 {
     private const string Password = "correct horse";

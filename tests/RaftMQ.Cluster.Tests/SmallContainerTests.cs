@@ -5,7 +5,7 @@ using System.Text.Json;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Nodes with little memory refuse requests over their limits and continue to run.</summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class SmallContainerTests
 {
     private const int Nodes = 3;

@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>
 /// File systems of 90 MiB become full under load: on all nodes, on the leader, or on a follower. The test mounts them from files.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class SmallDiskTests : IDisposable
 {
     private const int DiskBytes = 90 * 1024 * 1024;

@@ -8,7 +8,6 @@ using System.Text.Json.Nodes;
 namespace RaftMQ.Cluster.Tests;
 
 /// <summary>Three real nodes with TLS on all ports.</summary>
-[Collection("cluster")]
 public sealed class TlsClusterTests
 {
     private static readonly byte[] AmqpHeader = "AMQP\0\0\t\u0001"u8.ToArray();

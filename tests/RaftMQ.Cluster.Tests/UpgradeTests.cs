@@ -5,7 +5,7 @@ namespace RaftMQ.Cluster.Tests;
 /// <summary>
 /// Nodes of the current program and of a newer program in one cluster, upgraded one after the other (docs/decisions/0014).
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class UpgradeTests
 {
     private static readonly int Old = ClusterVersions.OfThisProgram.Newest;

@@ -12,7 +12,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_data_folder_never_exceeds_its_limit_and_consuming_allows_publishes_again()
     {
-        await using var cluster = new TestCluster(
+        await using var cluster = new NodeCluster(
             1, options => options with
             {
                 DiskBudgetBytes = DiskBudget,
@@ -38,7 +38,7 @@ public sealed class BudgetTests
             (++small).ShouldBeLessThan(400);
         }
 
-        await TestCluster.EventuallyAsync(() => !cluster[1].Status.AcceptsPublishes);
+        await NodeCluster.EventuallyAsync(() => !cluster[1].Status.AcceptsPublishes);
         cluster[1].Status.Gauges.FolderBytes.ShouldBeInRange(DiskBudget / 2, DiskBudget);
 
         for (int i = 0; i < received; i++)
@@ -51,7 +51,7 @@ public sealed class BudgetTests
             (await cluster[1].ConsumeAsync("orders")).Length.ShouldBe(500);
         }
 
-        await TestCluster.EventuallyAsync(() => cluster[1].Status.AcceptsPublishes);
+        await NodeCluster.EventuallyAsync(() => cluster[1].Status.AcceptsPublishes);
         (await cluster[1].SubmitAsync(smallPublish, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
 
         // Only the node may use the disk while it runs.
@@ -62,14 +62,14 @@ public sealed class BudgetTests
     [Fact]
     public async Task The_status_shows_how_much_of_each_limit_is_in_use()
     {
-        await using var cluster = new TestCluster(1);
+        await using var cluster = new NodeCluster(1);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders", "key one"), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[1_000]), Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", new byte[500]), Never);
         OperationResult received = await cluster[1].SubmitAsync(Ask.Receive("orders", "key two"), Never);
-        await TestCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= received.Index);
-        await TestCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
+        await NodeCluster.EventuallyAsync(() => cluster[1].Status.AppliedIndex.Value >= received.Index);
+        await NodeCluster.EventuallyAsync(() => cluster[1].Status.Gauges.FolderBytes == cluster.Disk(1).UsedBytes);
 
         NodeGauges gauges = cluster[1].Status.Gauges;
 
@@ -84,7 +84,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_refused_request_names_the_limit_that_was_reached()
     {
-        await using var cluster = new TestCluster(1, options => options with
+        await using var cluster = new NodeCluster(1, options => options with
         {
             MaxRequests = 2,
             MaxRequestBytes = 1_000,
@@ -97,7 +97,7 @@ public sealed class BudgetTests
         (await cluster[1].SubmitAsync(large, Never)).Outcome.ShouldBe(RequestOutcome.Replied);
 
         // One node of three finds no leader, so requests keep waiting.
-        await using var lonely = new TestCluster(3, options => options with
+        await using var lonely = new NodeCluster(3, options => options with
         {
             MaxRequests = 2,
             MaxRequestBytes = 1_000,
@@ -121,7 +121,7 @@ public sealed class BudgetTests
     public async Task A_request_above_the_limit_leaves_space_for_another_virtual_host()
     {
         // One node of three finds no leader, so requests keep waiting.
-        await using var lonely = new TestCluster(3, options => options with
+        await using var lonely = new NodeCluster(3, options => options with
         {
             MaxRequestBytes = 1_000,
             Replica = options.Replica with { LeaderWaitMilliseconds = 600_000, RequestTimeoutMilliseconds = 600_000 },
@@ -139,7 +139,7 @@ public sealed class BudgetTests
     [Fact]
     public async Task A_large_message_is_taken_only_if_it_fits_into_memory()
     {
-        await using var cluster = new TestCluster(1, options => options with { MaxReceivedBytes = 100_000 });
+        await using var cluster = new NodeCluster(1, options => options with { MaxReceivedBytes = 100_000 });
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("large"), Never);
         await cluster[1].SubmitAsync(Ask.Declare("small"), Never);

@@ -23,7 +23,7 @@ internal sealed class HeldDisk(SimulatedDisk disk) : IFileSystem
     public IReadOnlyList<string> List()
     {
         _hasWaiter |= !_released.IsSet;
-        _released.Wait(TestCluster.Patience);
+        _released.Wait(NodeCluster.Patience);
         return disk.List();
     }
 

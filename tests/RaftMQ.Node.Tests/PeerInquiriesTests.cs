@@ -9,11 +9,11 @@ public sealed class PeerInquiriesTests
     [Fact]
     public async Task A_node_gets_the_response_of_another_one_and_none_of_a_stopped_one()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         cluster[2].Inquiries.Responder = question => Task.FromResult<byte[]>([.. question.Span, 2]);
 
-        (await AskAsync(cluster[1], 2, TestCluster.Patience)).ShouldBe([7, 2]);
+        (await AskAsync(cluster[1], 2, NodeCluster.Patience)).ShouldBe([7, 2]);
         (await AskAsync(cluster[1], 3, TimeSpan.FromMilliseconds(10))).ShouldBeEmpty();
         await cluster.StopAsync(2, handOver: false);
         (await AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan)).ShouldBeNull();
@@ -22,19 +22,19 @@ public sealed class PeerInquiriesTests
     [Fact]
     public async Task A_question_ends_when_its_link_breaks()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         Task<byte[]?> withoutResponse = AskAsync(cluster[1], 2, Timeout.InfiniteTimeSpan);
 
         await cluster.StopAsync(2, handOver: false);
 
-        (await withoutResponse.WaitAsync(TestCluster.Patience, TestContext.Current.CancellationToken)).ShouldBeEmpty();
+        (await withoutResponse.WaitAsync(NodeCluster.Patience, TestContext.Current.CancellationToken)).ShouldBeEmpty();
     }
 
     [Fact]
     public async Task A_question_from_outside_the_cluster_gets_no_response()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         Task<byte[]> never = new TaskCompletionSource<byte[]>().Task;
         cluster[2].Inquiries.Responder = question => question.IsEmpty ? never : Task.FromResult(question.ToArray());
@@ -53,7 +53,7 @@ public sealed class PeerInquiriesTests
     [Fact]
     public async Task A_local_read_works_without_a_majority()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), CancellationToken.None);
         await cluster.StopAsync(2, handOver: false);

@@ -14,7 +14,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task Every_node_accepts_every_command()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
 
         OperationResult created = await cluster[2].SubmitAsync(CreateOrders, Never);
@@ -28,7 +28,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task Nodes_with_the_same_applied_index_have_the_same_state_hash()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         uint leader = await cluster.StartAllAsync();
         await cluster[leader].SubmitAsync(CreateOrders, Never);
 
@@ -38,7 +38,7 @@ public sealed class RaftNodeTests
 
         // A node publishes its status after it has responded, so the leader's status may still be behind.
         NodeStatus[] statuses = [];
-        await TestCluster.EventuallyAsync(() =>
+        await NodeCluster.EventuallyAsync(() =>
         {
             statuses = [.. cluster.Ids.Select(id => cluster[id].Status)];
             return statuses.All(status => status.MessageCount == 200 && status.AppliedIndex == statuses[0].AppliedIndex);
@@ -49,7 +49,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_stopping_leader_hands_over_and_no_request_fails()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         uint leader = await cluster.StartAllAsync();
         uint follower = cluster.Ids.First(id => id != leader);
         await cluster[leader].SubmitAsync(CreateOrders, Never);
@@ -60,14 +60,14 @@ public sealed class RaftNodeTests
         OperationResult[] results = await Task.WhenAll(publishing);
 
         results.ShouldAllBe(result => result.Outcome == RequestOutcome.Replied);
-        await TestCluster.EventuallyAsync(() => cluster.Leader is not null);
+        await NodeCluster.EventuallyAsync(() => cluster.Leader is not null);
         cluster[follower].Status.MessageCount.ShouldBe(100);
     }
 
     [Fact]
     public async Task Confirmed_messages_survive_a_restart_of_all_nodes()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(CreateOrders, Never);
         await cluster[1].SubmitAsync(Ask.Publish("orders", "kept"u8.ToArray()), Never);
@@ -84,7 +84,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_data_folder_in_use_is_refused()
     {
-        await using var cluster = new TestCluster(1);
+        await using var cluster = new NodeCluster(1);
         await cluster.StartAllAsync();
         using IDisposable? second = cluster.Disk(1).TryLock();
 
@@ -94,12 +94,12 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_data_folder_of_another_node_is_refused_with_the_reason()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         await cluster.StopAsync(2, handOver: false);
 
         RaftNode wrong = cluster.Start(2, nodeId: 3);
-        NodeEnd end = await wrong.Completion.WaitAsync(TestCluster.Patience, Never);
+        NodeEnd end = await wrong.Completion.WaitAsync(NodeCluster.Patience, Never);
 
         end.Reason.ShouldBe(NodeEndReason.DataRefused);
         end.Message.ShouldContain("belongs to");
@@ -109,7 +109,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_failed_sync_ends_the_node_which_confirms_nothing_afterwards()
     {
-        await using var cluster = new TestCluster(1);
+        await using var cluster = new NodeCluster(1);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(CreateOrders, Never);
 
@@ -122,7 +122,7 @@ public sealed class RaftNodeTests
         }
         while (result.Outcome == RequestOutcome.Replied);
 
-        NodeEnd end = await cluster[1].Completion.WaitAsync(TestCluster.Patience, Never);
+        NodeEnd end = await cluster[1].Completion.WaitAsync(NodeCluster.Patience, Never);
 
         result.Outcome.ShouldBeOneOf(RequestOutcome.OutcomeUnknown, RequestOutcome.Stopping);
         end.Reason.ShouldBe(NodeEndReason.DiskFailed);
@@ -132,7 +132,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_read_on_any_node_shows_what_another_node_has_confirmed()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         await cluster[2].SubmitAsync(CreateOrders, Never);
         for (int i = 0; i < 3; i++)
@@ -153,7 +153,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_queue_can_be_read_right_after_a_restart_of_all_nodes()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         await cluster.StartAllAsync();
         await cluster[1].SubmitAsync(Ask.Declare("orders"), Never);
         await Task.WhenAll(Enumerable.Range(1, 3).Select(id => cluster[(uint)id].StopAsync(handOver: false)));
@@ -169,7 +169,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_read_ends_without_a_cluster_and_on_a_stopped_node()
     {
-        await using var cluster = new TestCluster(3, options => options with
+        await using var cluster = new NodeCluster(3, options => options with
         {
             Replica = options.Replica with { LeaderWaitMilliseconds = 200 },
         });
@@ -183,7 +183,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_cancelled_request_ends_at_once_if_there_is_no_leader()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         RaftNode alone = cluster.Start(2);
         using var client = new CancellationTokenSource();
 
@@ -197,7 +197,7 @@ public sealed class RaftNodeTests
     [Fact]
     public async Task A_stopped_node_refuses_a_backup_a_change_and_a_read_of_messages()
     {
-        await using var cluster = new TestCluster(1);
+        await using var cluster = new NodeCluster(1);
         RaftNode node = cluster[await cluster.StartAllAsync()];
 
         await node.StopAsync(handOver: false);

@@ -17,14 +17,14 @@ public sealed class RepairTests
     [Fact]
     public async Task A_damaged_node_starts_again_in_the_same_process_and_accepts_requests()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         (uint id, ServerIdentity before) = await DamageAsync(cluster);
 
         RaftNode node = cluster.Start(id);
         OperationResult received = await node.SubmitAsync(Ask.Receive("orders"), Never);
 
         received.Messages.Count.ShouldBe(1);
-        await TestCluster.EventuallyAsync(() => node.Status.Phase == NodePhase.Member);
+        await NodeCluster.EventuallyAsync(() => node.Status.Phase == NodePhase.Member);
         node.Status.Identity.Cluster.ShouldBe(before.Cluster);
         node.Status.Identity.Server.Incarnation.ShouldNotBe(before.Server.Incarnation);
         node.Completion.IsCompleted.ShouldBeFalse();
@@ -33,11 +33,11 @@ public sealed class RepairTests
     [Fact]
     public async Task A_damaged_node_without_automatic_repair_ends_and_says_what_to_do()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         (uint id, _) = await DamageAsync(cluster);
         IReadOnlyList<string> files = cluster.Disk(id).List();
 
-        NodeEnd end = await cluster.Start(id, automaticRepair: false).Completion.WaitAsync(TestCluster.Patience, Never);
+        NodeEnd end = await cluster.Start(id, automaticRepair: false).Completion.WaitAsync(NodeCluster.Patience, Never);
 
         end.Reason.ShouldBe(NodeEndReason.DataRefused);
         end.Message.ShouldContain(Segment + " at offset");
@@ -49,11 +49,11 @@ public sealed class RepairTests
     [Fact]
     public async Task A_node_stops_while_it_starts_again()
     {
-        await using var cluster = new TestCluster(3);
+        await using var cluster = new NodeCluster(3);
         (uint id, _) = await DamageAsync(cluster);
 
         RaftNode node = cluster.Start(id);
-        await node.StopAsync(handOver: false).WaitAsync(TestCluster.Patience, Never);
+        await node.StopAsync(handOver: false).WaitAsync(NodeCluster.Patience, Never);
 
         (await node.Completion).Reason.ShouldBe(NodeEndReason.Stopped);
     }
@@ -61,7 +61,7 @@ public sealed class RepairTests
     [Fact]
     public async Task A_backup_ends_with_an_error_if_the_node_sets_its_data_folder_aside()
     {
-        await using var cluster = new TestCluster(3, options => options with { ScrubPauseMs = 0 });
+        await using var cluster = new NodeCluster(3, options => options with { ScrubPauseMs = 0 });
         uint leader = await cluster.StartAllAsync();
         uint id = cluster.Ids.First(each => each != leader);
         await cluster.StopAsync(id, handOver: false);
@@ -80,17 +80,17 @@ public sealed class RepairTests
 
         disk.Hold();
         cluster.Disk(id).FlipBit(Segment, FirstRecord + 8, 1);
-        await TestCluster.EventuallyAsync(() => disk.HasWaiter);
+        await NodeCluster.EventuallyAsync(() => disk.HasWaiter);
         Task<bool> next = backup.MoveNextAsync().AsTask();
         disk.Release();
 
-        (await Should.ThrowAsync<BackupEndedException>(next.WaitAsync(TestCluster.Patience, Never))).Outcome.ShouldBe(
+        (await Should.ThrowAsync<BackupEndedException>(next.WaitAsync(NodeCluster.Patience, Never))).Outcome.ShouldBe(
             RequestOutcome.OutcomeUnknown);
     }
 
     private static bool IsSpare(string name) => name.EndsWith(".spare", StringComparison.Ordinal);
 
-    private static async Task<(uint Id, ServerIdentity Identity)> DamageAsync(TestCluster cluster)
+    private static async Task<(uint Id, ServerIdentity Identity)> DamageAsync(NodeCluster cluster)
     {
         uint leader = await cluster.StartAllAsync();
         await cluster[leader].SubmitAsync(Ask.Declare("orders"), Never);
@@ -100,7 +100,7 @@ public sealed class RepairTests
         }
 
         uint id = cluster.Ids.First(each => each != leader);
-        await TestCluster.EventuallyAsync(() => cluster[id].Status.MessageCount == 10);
+        await NodeCluster.EventuallyAsync(() => cluster[id].Status.MessageCount == 10);
         ServerIdentity identity = cluster[id].Status.Identity;
         await cluster.StopAsync(id, handOver: false);
         SimulatedDisk disk = cluster.Disk(id);

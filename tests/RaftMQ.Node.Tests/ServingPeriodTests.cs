@@ -8,8 +8,8 @@ public sealed class ServingPeriodTests
     [Fact]
     public void A_confirmation_after_the_end_begins_a_new_period_even_if_no_timer_has_fired()
     {
-        long nowMs = ReplicaHost.MonotonicMs();
-        ServingPeriod first = new ServingPeriod().Continue(nowMs + HourMs);
+        long nowMs = TimeProvider.System.NowMs();
+        ServingPeriod first = new ServingPeriod(TimeProvider.System).Continue(nowMs + HourMs);
         first.Continue(nowMs + (2 * HourMs)).ShouldBeSameAs(first);
         first.HasEnded.ShouldBeFalse();
 
@@ -21,8 +21,8 @@ public sealed class ServingPeriodTests
     [Fact]
     public async Task A_period_ends_although_nobody_asks()
     {
-        ServingPeriod period = new ServingPeriod().Continue(ReplicaHost.MonotonicMs() + 10);
+        ServingPeriod period = new ServingPeriod(TimeProvider.System).Continue(TimeProvider.System.NowMs() + 10);
 
-        await TestCluster.EventuallyAsync(() => period.Ended.IsCancellationRequested);
+        await NodeCluster.EventuallyAsync(() => period.Ended.IsCancellationRequested);
     }
 }

@@ -3,6 +3,7 @@ using RaftMQ.Playground.Views;
 namespace RaftMQ.Playground.Tests;
 
 /// <summary>What the visitor can do to the cluster.</summary>
+[Sampled]
 public sealed class FreePlayTests
 {
     [Theory]
@@ -114,7 +115,7 @@ public sealed class FreePlayTests
             "link.N.1.oneway", "publish", "publish.N", "receive.A", "accept.A", "kill.A", "receive.B", "kill.B", "add",
             "remove.N", "traffic.on", "traffic.off",
         ];
-        for (int seed = 1; seed <= 20; seed++)
+        for (int seed = 1; seed <= Effort.Of(20); seed++)
         {
             var random = new Random(seed);
             var visitor = new Visitor($"seed={seed}&nodes={1 + (seed % 5)}");

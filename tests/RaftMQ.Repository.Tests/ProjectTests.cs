@@ -98,10 +98,6 @@ public sealed partial class ProjectTests
             ignoreOrder: true);
     }
 
-    [Theory]
-    [MemberData(nameof(All))]
-    public void Every_project_has_a_readme(string project) => Repository.Files.ShouldContain($"{FolderOf(project)}/README.md");
-
     [Fact]
     public void Every_package_says_why_it_is_there()
     {

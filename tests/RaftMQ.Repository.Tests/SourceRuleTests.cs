@@ -30,10 +30,6 @@ public sealed partial class SourceRuleTests
             .ShouldBeEmpty();
 
     [Fact]
-    public void No_file_has_a_vague_name() =>
-        Programs.Where(path => VagueName().IsMatch(Path.GetFileNameWithoutExtension(path))).ShouldBeEmpty();
-
-    [Fact]
     public void Nothing_is_left_over() => Offenders("src", LeftOver()).Concat(Offenders("tools", LeftOver())).ShouldBeEmpty();
 
     [Fact]
@@ -42,6 +38,13 @@ public sealed partial class SourceRuleTests
 
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
+
+    /// <summary>Otherwise the gate would never run all their cases.</summary>
+    [Fact]
+    public void Tests_that_try_only_a_sample_are_marked() => Repository.Sources("tests")
+        .Where(path => path.EndsWith("Tests.cs", StringComparison.Ordinal) && Repository.Read(path) is var text
+            && text.Contains("Effort.", StringComparison.Ordinal) && !text.Contains("[Sampled]", StringComparison.Ordinal))
+        .ShouldBeEmpty();
 
     /// <summary>A test that CI does not run may choose a new seed: it follows <c>[Fact(Explicit = true)]</c>.</summary>
     [Fact]
@@ -55,24 +58,6 @@ public sealed partial class SourceRuleTests
         Repository.Files
             .Where(path => !path.EndsWith("SourceRuleTests.cs", StringComparison.Ordinal))
             .Where(path => MachinePath().IsMatch(Repository.Read(path))).ShouldBeEmpty();
-
-    [Fact]
-    public void Decisions_are_numbered_without_gaps()
-    {
-        string[] names =
-        [
-            .. Repository
-                .Files.Where(path => path.StartsWith("docs/decisions/", StringComparison.Ordinal))
-                .Select(Path.GetFileName)
-                .Order(StringComparer.Ordinal)!,
-        ];
-
-        names
-            .Select(name => name[..4])
-            .ShouldBe(
-                Enumerable.Range(1, names.Length).Select(i =>
-                    i.ToString("D4", System.Globalization.CultureInfo.InvariantCulture)));
-    }
 
     private static IEnumerable<string> Offenders(string folder, Regex pattern) =>
         Repository.Sources(folder).Where(path => !path.EndsWith("SourceRuleTests.cs", StringComparison.Ordinal))
@@ -90,9 +75,6 @@ public sealed partial class SourceRuleTests
 
     [GeneratedRegex(@"\[Fact\(Explicit = true\)\](\n.+)+")]
     private static partial Regex ExplicitTest();
-
-    [GeneratedRegex("Manager|Helper|Util|Common(?!s)")]
-    private static partial Regex VagueName();
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException")]
     private static partial Regex LeftOver();

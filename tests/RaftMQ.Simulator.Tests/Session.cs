@@ -8,8 +8,8 @@ namespace RaftMQ.Simulator.Tests;
 internal sealed class Session : IDisposable
 {
     private readonly Func<SimulationOptions, SimulationResult> _make;
-    private readonly StringWriter _output = new();
-    private readonly StringWriter _errors = new();
+    private readonly StringWriter _output = new() { NewLine = "\n" };
+    private readonly StringWriter _errors = new() { NewLine = "\n" };
 
     public Session(Func<SimulationOptions, SimulationResult> make)
     {

@@ -68,6 +68,7 @@ public sealed class ReadOnlyFolderTests : IDisposable
     [Fact]
     public void A_lock_file_that_cannot_be_opened_is_an_error()
     {
+        Needs.Unix("symbolic links");
         string path = Path.Combine(_path, "lock");
         File.CreateSymbolicLink(path, path);
 

@@ -3,7 +3,7 @@ namespace RaftMQ.Testing;
 /// <summary>Waits for conditions, not for a fixed time. The timeout only ends a test that would hang.</summary>
 public static class Eventually
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(60);
 

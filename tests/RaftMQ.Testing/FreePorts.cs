@@ -9,7 +9,7 @@ public static class FreePorts
 {
     /// <summary>
     /// The sockets stay bound, so the system gives their ports to no other test. They do not listen, so a node can still use the
-    /// ports: .NET sets SO_REUSEADDR (socket(7)).
+    /// ports: .NET sets SO_REUSEADDR (socket(7)). Other systems do not allow that, so there the port is only remembered.
     /// </summary>
     private static readonly ConcurrentDictionary<int, Socket> Reserved = [];
 
@@ -44,6 +44,11 @@ public static class FreePorts
             int bound = ((IPEndPoint)socket.LocalEndPoint!).Port;
             if (Reserved.TryAdd(bound, socket))
             {
+                if (!OperatingSystem.IsLinux())
+                {
+                    socket.Dispose();
+                }
+
                 return bound;
             }
         }

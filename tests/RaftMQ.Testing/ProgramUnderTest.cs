@@ -11,7 +11,7 @@ public static class ProgramUnderTest
 
     static ProgramUnderTest() => InheritedSignals.Reset();
 
-    public static string Executable { get; } = Path.Combine(Folder, "raftmq");
+    public static string Executable { get; } = Path.Combine(Folder, OperatingSystem.IsWindows() ? "raftmq.exe" : "raftmq");
 
     /// <summary>The file to start with <c>dotnet</c>.</summary>
     public static string Assembly { get; } = Path.Combine(Folder, "raftmq.dll");

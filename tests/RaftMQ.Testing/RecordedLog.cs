@@ -22,6 +22,14 @@ public sealed class RecordedLog : ILogger
         }
     }
 
+    public void Clear()
+    {
+        lock (_gate)
+        {
+            _lines.Clear();
+        }
+    }
+
     public async Task<string> UntilLine(params string[] parts)
     {
         using var limit = new CancellationTokenSource(Limit);

@@ -89,6 +89,10 @@ public sealed class TestAuthority
         };
     }
 
+    /// <summary>The TLS library of Windows uses a key only after an import.</summary>
+    public static X509Certificate2 Imported(X509Certificate2 withKey) => !OperatingSystem.IsWindows() ? withKey
+        : X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null, X509KeyStorageFlags.Exportable);
+
     private static AsymmetricAlgorithm NewKey(bool isRsa) =>
         isRsa ? RSA.Create(2048) : ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
@@ -108,6 +112,6 @@ public sealed class TestAuthority
             Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(own),
             DateTimeOffset.UtcNow.AddDays(IssuedStartDays), DateTimeOffset.UtcNow.AddDays(days),
             RandomNumberGenerator.GetBytes(8));
-        return key is RSA rsa ? signed.CopyWithPrivateKey(rsa) : signed.CopyWithPrivateKey((ECDsa)key);
+        return Imported(key is RSA rsa ? signed.CopyWithPrivateKey(rsa) : signed.CopyWithPrivateKey((ECDsa)key));
     }
 }

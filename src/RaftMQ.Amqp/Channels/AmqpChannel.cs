@@ -25,7 +25,7 @@ internal sealed class AmqpChannel
     {
         (Number, Connection, Session) = (number, connection, connection.Session);
         Memory = new ChannelMemory(connection);
-        Unsettled = new UnsettledMessages(Memory);
+        Unsettled = new UnsettledMessages(Memory, connection.Clock);
         Settlements = Session.CreateSettlements();
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);

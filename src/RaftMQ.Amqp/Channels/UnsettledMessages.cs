@@ -1,4 +1,5 @@
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Channels;
@@ -10,7 +11,7 @@ namespace RaftMQ.Amqp.Channels;
 /// Counts the memory of the table. No other limit bounds the table, because a delivery tag stays here even after its queue is
 /// deleted.
 /// </param>
-internal sealed class UnsettledMessages(ChannelMemory memory)
+internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock)
 {
     /// <summary>The memory of one entry of the table, including its hash bucket.</summary>
     private const int PlaceBytes = 64;
@@ -78,7 +79,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
             _last++;
             if (isRemembered)
             {
-                _byTag.Add(_last, new UnsettledMessage(_last, queue, isShared, receipt, Environment.TickCount64));
+                _byTag.Add(_last, new UnsettledMessage(_last, queue, isShared, receipt, clock.NowMs()));
                 _shared += isShared ? 1 : 0;
                 CountCapacity();
             }
@@ -192,5 +193,5 @@ internal sealed class UnsettledMessages(ChannelMemory memory)
 
 /// <summary>A message that the client has received and not settled.</summary>
 /// <param name="IsShared">Whether the message counts for the shared prefetch.</param>
-/// <param name="SentMs">The <see cref="Environment.TickCount64"/> at which the message was sent.</param>
+/// <param name="SentMs">The <see cref="Clocks.NowMs"/> at which the message was sent.</param>
 internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsShared, Receipt Receipt, long SentMs);

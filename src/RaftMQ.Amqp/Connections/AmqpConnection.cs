@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -34,7 +33,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     private readonly Lock _gate = new();
 
     /// <summary>Aborts a client that takes too long to log in or to disconnect.</summary>
-    private readonly Timer _deadline;
+    private readonly ITimer _deadline;
 
     /// <summary>Completes when the node's <c>connection.close</c> is in the outbox.</summary>
     private Task _closing = Task.CompletedTask;
@@ -51,12 +50,16 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         Memory = new ClientMemory.Account(shares.Memory, OnEvicted);
         Outbox = new Outbox(Memory);
         _frames = new FrameReader(socket.Transport.Input, this);
-        _deadline = new Timer(_ => Abort("the client took too long"), null, Options.HandshakeMs, Timeout.Infinite);
+        _deadline = Clock.CreateTimer(
+            _ => Abort("the client took too long"), null, TimeSpan.FromMilliseconds(Options.HandshakeMs),
+            Timeout.InfiniteTimeSpan);
     }
 
     public NodeShares Shares { get; }
 
     public AmqpOptions Options => Shares.Options;
+
+    public TimeProvider Clock => Shares.Broker.Clock;
 
     public Outbox Outbox { get; }
 
@@ -300,7 +303,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
         Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionOpenOk, writer => writer.Octet(0)));
         lock (_gate)
         {
-            _deadline.Change(HasEnded ? Options.LeaveMs : Timeout.Infinite, Timeout.Infinite);
+            AbortAfter(HasEnded ? Options.LeaveMs : Timeout.Infinite);
         }
 
         Shares.Broker.Clients.Add(_listed);
@@ -336,16 +339,16 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
     /// </summary>
     private async Task SendCloseAsync(AmqpException reason)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = Clock.GetTimestamp();
         while (reason.Code == ReplyCode.ConnectionForced && _frames.Channels.Any(channel => channel.HasPendingConfirms)
-            && !Session.IsCutOff && Stopwatch.GetElapsedTime(began).TotalMilliseconds < Options.LastConfirmsMs)
+            && !Session.IsCutOff && Clock.GetElapsedTime(began).TotalMilliseconds < Options.LastConfirmsMs)
         {
-            await Task.Delay(ConfirmsPollMs);
+            await Task.Delay(TimeSpan.FromMilliseconds(ConfirmsPollMs), Clock);
         }
 
         // While a method waits for the cluster, nobody reads the client's connection.close-ok.
         bool isStuck = _listed is not null && Session.IsCutOff && !_frames.WaitsForClient;
-        _deadline.Change(isStuck ? EndSessionMs : Options.LeaveMs, Timeout.Infinite);
+        AbortAfter(isStuck ? EndSessionMs : Options.LeaveMs);
         Outbox.Send(reason.ToCloseFrame(0, reason.Method));
     }
 
@@ -395,7 +398,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     private void CompleteOutbox()
     {
-        _deadline.Change(_hasCloseOk ? EndSessionMs : Options.LeaveMs, Timeout.Infinite);
+        AbortAfter(_hasCloseOk ? EndSessionMs : Options.LeaveMs);
         Outbox.Complete();
     }
 
@@ -423,7 +426,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
             if (_hasCloseOk)
             {
-                _deadline.Change(EndSessionMs, Timeout.Infinite);
+                AbortAfter(EndSessionMs);
             }
         }
         catch (Exception gone) when (IsDisconnect(gone))
@@ -431,4 +434,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
             // The client has disconnected.
         }
     }
+
+    private void AbortAfter(int milliseconds) =>
+        _deadline.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Amqp.Wire;
 using RaftMQ.Queues;
 
@@ -18,8 +17,9 @@ namespace RaftMQ.Amqp.Connections;
 /// </list>
 /// </summary>
 /// <param name="freeBytes">See <see cref="AmqpOptions.ConnectionBytes"/>.</param>
-internal sealed class ClientMemory(long limit, int freeBytes)
+internal sealed class ClientMemory(long limit, int freeBytes, TimeProvider clock)
 {
+    private readonly TimeProvider _clock = clock;
     /// <summary>A client is stalled if the node has waited this long for it to read, or to complete a frame.</summary>
     private static readonly TimeSpan StallTime = TimeSpan.FromSeconds(1);
 
@@ -104,16 +104,18 @@ internal sealed class ClientMemory(long limit, int freeBytes)
         /// <inheritdoc cref="AmqpOptions.ConnectionBytes"/>
         public int FreeBytes => memory._freeBytes;
 
-        /// <summary>The <see cref="Stopwatch"/> timestamp since which the send buffer is full; 0 if it is not.</summary>
+        /// <summary>The timestamp since which the send buffer is full; 0 if it is not.</summary>
         public long BlockedSince { get; set; }
 
-        /// <summary>The <see cref="Stopwatch"/> timestamp since which a frame is incomplete; 0 if none is.</summary>
+        /// <summary>The timestamp since which a frame is incomplete; 0 if none is.</summary>
         public long PartialFrameSince { get; set; }
 
         /// <summary>
         /// The counted bytes that only the client can free. Leased memory is not included, because the node can free it.
         /// </summary>
         internal long OwnBytes => CountedOf(_added) + _reserved;
+
+        internal TimeProvider Clock => memory._clock;
 
         internal bool IsStalled => IsLongAgo(BlockedSince) || IsLongAgo(PartialFrameSince);
 
@@ -309,7 +311,7 @@ internal sealed class ClientMemory(long limit, int freeBytes)
             Count(OwnBytes + _leased - before, CountedOf(_added) - addedBefore, leased);
         }
 
-        private static bool IsLongAgo(long timestamp) => timestamp != 0 && Stopwatch.GetElapsedTime(timestamp) >= StallTime;
+        private bool IsLongAgo(long timestamp) => timestamp != 0 && Clock.GetElapsedTime(timestamp) >= StallTime;
 
         private long CountedOf(long added) => Math.Max(0, added - memory._freeBytes);
 

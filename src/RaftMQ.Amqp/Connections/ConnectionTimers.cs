@@ -1,5 +1,6 @@
 using RaftMQ.Amqp.Channels;
 using RaftMQ.Amqp.Wire;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
@@ -24,15 +25,15 @@ internal sealed class ConnectionTimers : IAsyncDisposable
     private readonly AmqpConnection _connection;
     private readonly FrameReader _frames;
     private readonly CancellationTokenSource _ended = new();
-    private readonly Timer _slowPublishes;
+    private readonly ITimer _slowPublishes;
     private readonly Task _loops;
 
     /// <param name="heartbeatSeconds">The negotiated interval; 0 for no heartbeats.</param>
     public ConnectionTimers(AmqpConnection connection, FrameReader frames, int heartbeatSeconds)
     {
         (_connection, _frames) = (connection, frames);
-        int publishTickMs = connection.Options.PublishMs / TicksPerPublishLimit;
-        _slowPublishes = new Timer(_ => CheckSlowPublishes(), null, publishTickMs, publishTickMs);
+        var publishTick = TimeSpan.FromMilliseconds(connection.Options.PublishMs / TicksPerPublishLimit);
+        _slowPublishes = connection.Clock.CreateTimer(_ => CheckSlowPublishes(), null, publishTick, publishTick);
         _loops = Task.WhenAll(heartbeatSeconds == 0 ? Task.CompletedTask : BeatAsync(heartbeatSeconds), WatchConsumersAsync());
     }
 
@@ -46,7 +47,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
 
     private async Task BeatAsync(int seconds)
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(seconds / 2.0));
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(seconds / 2.0), _connection.Clock);
         using CancellationTokenRegistration stop = _ended.Token.Register(timer.Dispose);
         (int reads, int silent) = (_frames.Reads, 0);
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
@@ -84,7 +85,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
     /// </summary>
     private async Task WatchConsumersAsync()
     {
-        using var timer = new PeriodicTimer(TimeoutTick);
+        using var timer = new PeriodicTimer(TimeoutTick, _connection.Clock);
         using CancellationTokenRegistration stop = _ended.Token.Register(timer.Dispose);
         int idleTicks = 0;
         while (await timer.WaitForNextTickAsync(CancellationToken.None))
@@ -104,7 +105,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
                 channel.GrantWithheldPrefetch();
                 messages += channel.Unsettled.Count;
                 oldest.AddRange(channel.Unsettled.OldestOfEachQueue()
-                    .Select(each => (channel.Number, each.Key, Environment.TickCount64 - Math.Max(each.Value, readSinceMs))));
+                    .Select(each => (channel.Number, each.Key, _connection.Clock.NowMs() - Math.Max(each.Value, readSinceMs))));
             }
 
             idleTicks = messages / MessagesPerTimeoutTick;

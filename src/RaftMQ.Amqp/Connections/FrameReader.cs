@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Text;
 using RaftMQ.Amqp.Channels;
@@ -289,7 +288,7 @@ internal sealed class FrameReader(PipeReader input, AmqpConnection connection)
     {
         if (bytes > 0 && _memory.PartialFrameSince == 0)
         {
-            _memory.PartialFrameSince = Stopwatch.GetTimestamp();
+            _memory.PartialFrameSince = connection.Clock.GetTimestamp();
         }
 
         // Count the bytes twice, because the socket begins a new buffer block when the last block is half full.

@@ -32,7 +32,7 @@ internal sealed class ListedClient(AmqpConnection connection, Handshake handshak
 
     public VirtualHostInfo VirtualHost => connection.Session.VirtualHost;
 
-    public DateTimeOffset ConnectedAt { get; } = DateTimeOffset.UtcNow;
+    public DateTimeOffset ConnectedAt { get; } = connection.Clock.GetUtcNow();
 
     public FieldTable Properties => handshake.ClientProperties;
 

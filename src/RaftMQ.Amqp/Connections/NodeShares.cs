@@ -13,14 +13,14 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     public ClientLimits Limits { get; } = new(broker, options);
 
-    public ClientMemory Memory { get; } = new(options.MaxMemoryBytes, options.ConnectionBytes);
+    public ClientMemory Memory { get; } = new(options.MaxMemoryBytes, options.ConnectionBytes, broker.Clock);
 
     public PublishBudget Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes, options.MaxMemoryBytes / 4);
 
     /// <summary>
     /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.
     /// </summary>
-    public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), TimeProvider.System);
+    public LogLimiter UnconfirmedWarnings { get; } = new(10, TimeSpan.FromHours(1), broker.Clock);
 
     /// <summary>Limits the warnings about a PROXY header from an address that may not send one.</summary>
     public LogLimiter ProxyWarnings { get; } = new();

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using RaftMQ.Amqp.Channels;
@@ -239,7 +238,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
                 _waiting.TrimExcess(Math.Max(2 * _waiting.Count, MaxAtOnce));
             }
 
-            _turnBegan = Stopwatch.GetTimestamp();
+            _turnBegan = memory.Clock.GetTimestamp();
             return Task.CompletedTask;
         }
     }
@@ -267,7 +266,7 @@ internal sealed class Outbox(ClientMemory.Account memory)
             await load(missing);
         }
 
-        _turnBegan = Stopwatch.GetTimestamp();
+        _turnBegan = memory.Clock.GetTimestamp();
     }
 
     private void WritePiece(PipeWriter output, Action<string> abort)
@@ -351,16 +350,16 @@ internal sealed class Outbox(ClientMemory.Account memory)
         }
 
         Task<FlushResult> blocked = flush.AsTask();
-        memory.BlockedSince = Stopwatch.GetTimestamp();
+        memory.BlockedSince = memory.Clock.GetTimestamp();
         memory.Add(bytes);
         while (!blocked.IsCompleted)
         {
-            if (memory.IsScarce && Stopwatch.GetElapsedTime(_turnBegan) >= Turn)
+            if (memory.IsScarce && memory.Clock.GetElapsedTime(_turnBegan) >= Turn)
             {
                 DropPayloads();
             }
 
-            await ((Task)blocked).WaitAsync(Turn).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)blocked).WaitAsync(Turn, memory.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         memory.Add(-bytes);

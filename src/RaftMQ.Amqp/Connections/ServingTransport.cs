@@ -30,7 +30,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
         ServingPeriod? period;
         while ((period = broker.Serving) is null)
         {
-            await Task.Delay(RetryInterval, unbound);
+            await Task.Delay(RetryInterval, broker.Clock, unbound);
         }
 
         return period;
@@ -55,7 +55,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
                 }
             }
 
-            await Task.Delay(RetryInterval, unbound);
+            await Task.Delay(RetryInterval, broker.Clock, unbound);
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
             ServingPeriod period = await owner.FirstPeriodAsync(unbound);
             while (true)
             {
-                await Task.Delay(Timeout.Infinite, period.Ended).WaitAsync(unbound)
+                await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, period.Ended).WaitAsync(unbound)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 unbound.ThrowIfCancellationRequested();
                 var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -129,7 +129,8 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
 
         private async Task DisposeLaterAsync(IConnectionListener closed)
         {
-            await Task.Delay(BuffersInUse, _disposed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(BuffersInUse, TimeProvider.System, _disposed.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await closed.DisposeAsync();
         }
     }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Broker.History;
 using RaftMQ.Broker.Status;
 using RaftMQ.Contracts;
@@ -9,7 +8,7 @@ namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Lists the AMQP connections, channels and consumers of all nodes in full detail, for the management API.</summary>
 /// <param name="heapBytes">The memory of this process. A list may use a sixteenth, from 4 to 128 MiB.</param>
-internal sealed class ClusterClients(PeerQuestions peers, long heapBytes)
+internal sealed class ClusterClients(PeerQuestions peers, long heapBytes, TimeProvider clock)
 {
     /// <summary>How long a node that hangs delays a list. KEDA and Telegraf give up after three seconds.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
@@ -39,7 +38,7 @@ internal sealed class ClusterClients(PeerQuestions peers, long heapBytes)
     /// <param name="nodes">The nodes to ask; null for all.</param>
     public async Task<ClientList> ListAsync(ClientQuery query, IEnumerable<uint>? nodes = null)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = clock.GetTimestamp();
         long bytes = 0;
         ClientList[] lists = await Task.WhenAll((nodes ?? peers.Nodes).Select(ListOfAsync));
         return new([.. lists.SelectMany(list => list.Connections)], [.. lists.SelectMany(list => list.Warnings)]);
@@ -60,7 +59,7 @@ internal sealed class ClusterClients(PeerQuestions peers, long heapBytes)
                 Interlocked.Add(ref bytes, page.Bytes);
             }
             while (next is not null && Volatile.Read(ref bytes) < _maxListBytes
-                && Stopwatch.GetElapsedTime(began) < _listTimeout);
+                && clock.GetElapsedTime(began) < _listTimeout);
 
             return new(found, next is null ? [] : [$"node {node} has more clients than fit into one list; ask for one vhost"]);
         }

@@ -47,7 +47,7 @@ internal sealed class LeavingDeadLetters(IQueueService node)
                 return;
             }
 
-            await Task.Delay(CheckInterval);
+            await Task.Delay(CheckInterval, node.Clock);
         }
 
         bool AreLeaving(QueueEngine state) => queues.Any(state.IsSendingDeadLetters)

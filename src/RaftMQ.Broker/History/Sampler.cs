@@ -42,7 +42,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
     }
 
     /// <summary>The history as it is now. Call this right after reading the statistics that the view is for.</summary>
-    public HistoryView View() => new(_samples, clock, queues.Status.LogTimeOffsetMs + Environment.TickCount64);
+    public HistoryView View() => new(_samples, clock, queues.Status.LogTimeMs);
 
     /// <summary>
     /// Waits briefly if the history has only just begun. A client that reads a missing rate as 0, as KEDA does, would otherwise
@@ -52,7 +52,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
     {
         for (int waitedMs = 0; _isRunning && waitedMs < FirstRatesMs && View().Baseline is null; waitedMs += PollMs)
         {
-            await Task.Delay(PollMs, cancellation);
+            await Task.Delay(TimeSpan.FromMilliseconds(PollMs), clock, cancellation);
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class Sampler(IQueueService queues, ClientCounts clients, TimePr
     internal async Task<bool> SampleAsync()
     {
         NodeStatus status = queues.Status;
-        if (NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, Environment.TickCount64) is not null)
+        if (NodeProblems.WhyNotReady(status, forwards: true, isStopping: false) is not null)
         {
             return false;
         }

@@ -24,7 +24,7 @@ internal sealed class MessageTotals(IQueueService queues)
     /// </summary>
     public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
         where TValue : class =>
-        queues.Status is { IsCaughtUp: false, CaughtUpAtMs: null } ? null : (await _reads.ReadAsync(read))?.Value;
+        queues.Status.BehindMs is null ? null : (await _reads.ReadAsync(read))?.Value;
 
     public void AddTo(Meter meter)
     {
@@ -51,7 +51,8 @@ internal sealed class MessageTotals(IQueueService queues)
     }
 
     /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
-    public async Task RefreshAsync() => _last = await ReadAsync(Reading.Of) ?? new Reading(null);
+    public async Task RefreshAsync() =>
+        _last = (await ReadAsync(Reading.Of) ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
 
     /// <summary>
     /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
@@ -60,7 +61,7 @@ internal sealed class MessageTotals(IQueueService queues)
     [SuppressMessage("Usage", "VSTHRD002", Justification = "An exporter cannot await.")]
     private Reading Current()
     {
-        if (_last is not { } last || Environment.TickCount64 - last.AtMs > FreshMs)
+        if (_last is not { } last || queues.Clock.NowMs() - last.AtMs > FreshMs)
         {
             RefreshAsync().GetAwaiter().GetResult();
         }
@@ -73,7 +74,7 @@ internal sealed class MessageTotals(IQueueService queues)
     /// <param name="LacksMemory">Whether a virtual host gets no more memory.</param>
     public sealed record Reading(MessageCounts? Totals, long Unroutable = 0, long Returned = 0, bool LacksMemory = false)
     {
-        public long AtMs { get; } = Environment.TickCount64;
+        public long AtMs { get; init; }
 
         public static Reading Of(QueueEngine state) => new(
             state.Totals(), state.Unroutable, state.Returned,

@@ -1,3 +1,4 @@
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -41,7 +42,7 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
 
     /// <summary>
     /// The last time at which the node did not read the client's socket because of a pause, on the clock of
-    /// <see cref="Environment.TickCount64"/>.
+    /// <see cref="Clocks.NowMs"/>.
     /// </summary>
     public long LastUnreadMs { get; private set; }
 
@@ -114,8 +115,8 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         }
 
         session.Client.SendSettlements();
-        await task.WaitAsync(Tick).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        LastUnreadMs = Environment.TickCount64;
+        await task.WaitAsync(Tick, session.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        LastUnreadMs = session.Clock.NowMs();
         return true;
     }
 
@@ -157,12 +158,12 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
         {
             for (int backoffMs = 0; ShortageOf(result.Outcome, result.Reply) is not null; backoffMs = NextBackoffMs(backoffMs))
             {
-                long notBefore = Environment.TickCount64 + backoffMs;
+                long notBefore = session.Clock.NowMs() + backoffMs;
                 do
                 {
-                    _ = await WaitUnreadAsync(Task.Delay(Tick)) ? true : throw new OperationCanceledException();
+                    _ = await WaitUnreadAsync(Task.Delay(Tick, session.Clock)) ? true : throw new OperationCanceledException();
                 }
-                while (Environment.TickCount64 < notBefore || !await MayHaveSpaceAsync(bytes));
+                while (session.Clock.NowMs() < notBefore || !await MayHaveSpaceAsync(bytes));
                 result = await submit();
             }
 

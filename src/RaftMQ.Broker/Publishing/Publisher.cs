@@ -1,6 +1,7 @@
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.ObjectPool;
+using RaftMQ.Node;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
@@ -95,7 +96,8 @@ public sealed class Publisher
             _pause.Block("memory for paused messages");
         }
 
-        while (MustWait && await _pause.WaitUnreadAsync(IsIdle ? Task.Delay(PublishPause.Tick) : WhenReportedAsync()))
+        while (MustWait
+            && await _pause.WaitUnreadAsync(IsIdle ? Task.Delay(PublishPause.Tick, _session.Clock) : WhenReportedAsync()))
         {
             // The loop condition does the waiting, for one tick at most each time.
         }
@@ -115,7 +117,8 @@ public sealed class Publisher
         {
             if (!_chain.IsBroken)
             {
-                await reported.WaitAsync(PublishPause.Tick).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await reported.WaitAsync(PublishPause.Tick, _session.Clock)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             else if (!await _pause.WaitUnreadAsync(reported))
             {
@@ -280,16 +283,16 @@ public sealed class Publisher
     /// <returns>False if the messages must be dropped.</returns>
     private async ValueTask<bool> WaitForSpaceAsync(PausedPublishes paused, int atLeastMs)
     {
-        long notBefore = Environment.TickCount64 + atLeastMs;
+        long notBefore = _session.Clock.NowMs() + atLeastMs;
         do
         {
-            await Task.Delay(PublishPause.Tick);
+            await Task.Delay(PublishPause.Tick, _session.Clock);
             if (!await JoinAsync(paused))
             {
                 return false;
             }
         }
-        while (Environment.TickCount64 < notBefore || !await _pause.MayHaveSpaceAsync(paused.FirstBytes));
+        while (_session.Clock.NowMs() < notBefore || !await _pause.MayHaveSpaceAsync(paused.FirstBytes));
         return true;
     }
 

@@ -32,10 +32,10 @@ internal sealed class KnownAccounts(IQueueService queues, FirstAccounts first)
 
     /// <summary>Whether <see cref="Latest"/> is recent enough to let a client in.</summary>
     public bool IsRecent => queues.Status is var status
-        && (status.IsCaughtUp || Environment.TickCount64 - status.CaughtUpAtMs < TrustedMs);
+        && status.BehindMs < TrustedMs;
 
     /// <summary>Whether the node has been caught up since its start. Before that, its state may be of any age.</summary>
-    public bool WasEverRecent => queues.Status is not { IsCaughtUp: false, CaughtUpAtMs: null };
+    public bool WasEverRecent => queues.Status.BehindMs is not null;
 
     /// <summary>Whether the node knows a leader, which a linearizable read needs.</summary>
     public bool HasLeader => queues.Status.Leader is not null;

@@ -1,4 +1,3 @@
-using System.Threading.RateLimiting;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Broker.Security;
@@ -13,19 +12,19 @@ internal sealed class LoginTokenLimits(TimeProvider clock)
 
     private const int MaxWaiting = 4;
 
-    private static readonly PartitionedRateLimiter<string> _turns = PartitionedRateLimiter.Create<string, string>(
-        user => RateLimitPartition.GetConcurrencyLimiter(user, _ => new() { PermitLimit = 1, QueueLimit = MaxWaiting }));
-
+    private readonly Turns _turns = new(places: int.MaxValue, placesOfUser: 1);
     private readonly Lock _gate = new();
     private readonly MinuteCounts<string> _logins = new(clock);
 
     /// <summary>Waits until no other login or logout of the user is in progress.</summary>
     /// <exception cref="ProblemException">Too many logins or logouts of the user are waiting.</exception>
-    public static async Task<RateLimitLease> WaitForTurnAsync(string user, CancellationToken cancellation)
+    public Task<IDisposable> WaitForTurnAsync(string user, CancellationToken cancellation)
     {
-        RateLimitLease turn = await _turns.AcquireAsync(user, 1, cancellation);
-        return turn.IsAcquired ? turn
-            : throw new ProblemException(new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
+        lock (_gate)
+        {
+            return _turns.WaitingOf(user) < MaxWaiting ? _turns.TakeAsync(user, cancellation) : throw new ProblemException(
+                new Problem(Reason.Overloaded, $"{MaxWaiting} logins or logouts of \"{user}\" wait"));
+        }
     }
 
     /// <summary>Counts a login against the user's rate limit.</summary>

@@ -1,4 +1,3 @@
-using System.Threading.RateLimiting;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Requests;
@@ -27,7 +26,7 @@ internal sealed class LoginTokens(MessageBroker access)
 
         // The logins of a user run one at a time, and each revokes old tokens first. So concurrent logins cannot exceed the
         // limit.
-        using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(user, cancellation);
+        using IDisposable turn = await _limits.WaitForTurnAsync(user, cancellation);
         Accounts accounts = await access.Accounts.ReadAsync(cancellation);
         _limits.CountLogin(user);
         foreach (Token old in accounts.Tokens.Where(token => token.User == user && TokenText.IsOfLogin(token.Id))
@@ -50,7 +49,7 @@ internal sealed class LoginTokens(MessageBroker access)
         {
             // Run one request of a user at a time. Otherwise thousands of concurrent requests could each submit the deletion of
             // the same token.
-            using RateLimitLease turn = await LoginTokenLimits.WaitForTurnAsync(caller.Login.User, cancellation);
+            using IDisposable turn = await _limits.WaitForTurnAsync(caller.Login.User, cancellation);
             await SubmitAsync(caller, new DeleteToken(id), cancellation);
         }
     }

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Threading.RateLimiting;
 using RaftMQ.Contracts;
 using RaftMQ.Node.Connections;
 using RaftMQ.Queues;
@@ -13,9 +12,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
     private const string WrongPassword = "the user or the password is wrong";
     private const string NoCredentials = "the request has no credentials";
 
-    private static readonly PartitionedRateLimiter<IPAddress> _turns = PartitionedRateLimiter.Create<IPAddress, IPAddress>(
-        network => RateLimitPartition.GetConcurrencyLimiter(network, _ => new() { PermitLimit = 1, QueueLimit = int.MaxValue }));
-
+    private readonly Turns _turns = new(places: int.MaxValue, placesOfUser: 1);
     private readonly FailedLogins _failures = new(options, clock);
 
     /// <summary>Verifies a client's credentials.</summary>
@@ -140,7 +137,7 @@ internal sealed class Logins(AccessOptions options, KnownAccounts accounts, Pass
             user = (await ReadAsync(shown, CancellationToken.None)).FindUser(name);
 
             // Hash one password at a time for each client network. So an attacker delays others by only one hash.
-            using RateLimitLease turn = await _turns.AcquireAsync(RemoteNetwork.Of(shown.Address));
+            using IDisposable turn = await _turns.TakeAsync($"{RemoteNetwork.Of(shown.Address)}", CancellationToken.None);
             isWrong = _failures.HasFailed(shown.Address, passwords.FingerprintOf(name, user, password))
                 || !await passwords.VerifyAsync(user, password);
             return isWrong ? throw Refused(WrongPassword) : user!;

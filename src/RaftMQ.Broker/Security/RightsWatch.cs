@@ -9,6 +9,6 @@ public static class RightsWatch
     /// <summary>Calls a check each second, until the timer is disposed.</summary>
     /// <param name="check">Stops whatever the client is no longer permitted to do.</param>
     /// <returns>Null for the built-in guest, which needs no check.</returns>
-    public static Timer? Start(Caller caller, Action check) =>
-        caller.Login.Method == LoginMethod.Guest ? null : new Timer(_ => check(), null, Interval, Interval);
+    public static ITimer? Start(Caller caller, TimeProvider clock, Action check) =>
+        caller.Login.Method == LoginMethod.Guest ? null : clock.CreateTimer(_ => check(), null, Interval, Interval);
 }

@@ -108,7 +108,7 @@ public sealed partial class BrokerSession
         // Wait until the node's status shows the new limits. The node updates its status a moment after it replies.
         for (int polls = 0; Node.Status.AppliedIndex.Value < LastIndex && polls < MaxStatusPolls; polls++)
         {
-            await Task.Delay(1, Aborted);
+            await Task.Delay(TimeSpan.FromMilliseconds(1), Clock, Aborted);
         }
 
         return Limits;

@@ -20,7 +20,7 @@ public sealed partial class BrokerSession
 
     private PublishPause? _pause;
     private ServingPeriod? _period;
-    private Timer? _loginWatch;
+    private ITimer? _loginWatch;
 
     /// <summary>
     /// Whether the node has been cut off from the leader since <see cref="CloseWhenCutOff"/> was called. If so, other clients may
@@ -52,7 +52,7 @@ public sealed partial class BrokerSession
         (Id, _deadLetters) = (_broker.SessionIds.Reserve(), new LeavingDeadLetters(Node));
         _consumerIds = new HashSet<uint>(KeyedHash.ComparerOf<uint>());
         _pause = new PublishPause(this, budget) { Epoch = host.Epoch };
-        _loginWatch = new Timer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
+        _loginWatch = Clock.CreateTimer(_ => CheckLogin(), null, RightsWatch.Interval, RightsWatch.Interval);
     }
 
     /// <summary>
@@ -156,7 +156,7 @@ public sealed partial class BrokerSession
     {
         do
         {
-            await Task.Delay(_retryInterval);
+            await Task.Delay(_retryInterval, Clock);
         }
         while (MustRetry(await Node.SubmitAsync(request, cancelled, CancellationToken.None)));
     }

@@ -71,7 +71,7 @@ public sealed partial class BrokerSession
         IReadOnlyList<ReceivedMessage>? read;
         while ((read = await TryReadMessagesAsync(Find, Aborted)) is null && !Client.HasEnded)
         {
-            await Task.Delay(_retryInterval);
+            await Task.Delay(_retryInterval, Clock);
         }
 
         IReadOnlyList<ReceivedMessage> found = read ?? [];

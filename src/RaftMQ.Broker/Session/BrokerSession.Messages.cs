@@ -311,7 +311,7 @@ public sealed partial class BrokerSession
         }
 
         using var end = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
-        await using Timer? watch = RightsWatch.Start(Caller, () =>
+        await using ITimer? watch = RightsWatch.Start(Caller, Clock, () =>
         {
             if (!Caller.MayRead(queue))
             {
@@ -350,11 +350,11 @@ public sealed partial class BrokerSession
         }
 
         QueueRequest request = QueueRequest.Of(received.ToSettle(outcome));
-        long until = Environment.TickCount64 + OwnLeaseMs;
+        long until = Clock.NowMs() + OwnLeaseMs;
         while ((await Node.SubmitAsync(request, CancellationToken.None)).Outcome
-            is not (RequestOutcome.Replied or RequestOutcome.Stopping) && Environment.TickCount64 < until)
+            is not (RequestOutcome.Replied or RequestOutcome.Stopping) && Clock.NowMs() < until)
         {
-            await Task.Delay(SettleRetryMs, CancellationToken.None);
+            await Task.Delay(TimeSpan.FromMilliseconds(SettleRetryMs), Clock, CancellationToken.None);
         }
     }
 }

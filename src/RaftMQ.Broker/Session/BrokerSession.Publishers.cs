@@ -1,5 +1,6 @@
 using RaftMQ.Broker.Publishing;
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
@@ -98,10 +99,10 @@ public sealed partial class BrokerSession
         }
 
         _exchanges ??= [];
-        if (Environment.TickCount64 >= _exchangesExpireAtMs)
+        if (Clock.NowMs() >= _exchangesExpireAtMs)
         {
             _exchanges.Clear();
-            _exchangesExpireAtMs = Environment.TickCount64 + ExchangeCacheMs;
+            _exchangesExpireAtMs = Clock.NowMs() + ExchangeCacheMs;
         }
 
         return _exchanges.Count == MaxCachedTargets || _exchanges.Contains(name.GetHashCode()) ? ValueTask.CompletedTask

@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
@@ -185,7 +186,7 @@ public sealed partial class BrokerSession
     private async ValueTask<OperationResult> DeclareWithRetryAsync(DeclareQueue declare, Explain explain)
     {
         SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(this);
-        long until = Environment.TickCount64 + LockedMs;
+        long until = Clock.NowMs() + LockedMs;
         Problem? denied = null;
         while (true)
         {
@@ -194,9 +195,9 @@ public sealed partial class BrokerSession
                 return await ExecuteAsync(declare, Explained, consumer: watch);
             }
             catch (ProblemException refused) when (
-                IsOpen && refused.Problem.Refusal == Refusal.Locked && Environment.TickCount64 < until)
+                IsOpen && refused.Problem.Refusal == Refusal.Locked && Clock.NowMs() < until)
             {
-                await Task.Delay(LockedRetryMs, Aborted);
+                await Task.Delay(TimeSpan.FromMilliseconds(LockedRetryMs), Clock, Aborted);
             }
             catch (ProblemException refused) when (
                 IsOpen && refused.Problem.IsAccessDenied && declare is { MustExist: false, Settings.DeadLetters: not null })

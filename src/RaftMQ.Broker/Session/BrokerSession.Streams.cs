@@ -131,7 +131,7 @@ public sealed partial class BrokerSession
                 }
             }
 
-            await Task.Delay(_retryInterval, stopped);
+            await Task.Delay(_retryInterval, Clock, stopped);
         }
 
         Delivery[] FindToFilter(QueueEngine state)
@@ -146,7 +146,7 @@ public sealed partial class BrokerSession
     {
         if (await Node.WaitForAppendAsync(stream, end, int.MaxValue, stopped) != RequestOutcome.Replied)
         {
-            await Task.Delay(_retryInterval, stopped);
+            await Task.Delay(_retryInterval, Clock, stopped);
         }
     }
 
@@ -165,7 +165,7 @@ public sealed partial class BrokerSession
         new(Outcomes.ProblemOf(reply, $"{queue}")! with { Refusal = reply.Refusal });
 
     /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
-    private long NowMsOf(QueueEngine state) => Node.Status.LogTimeOffsetMs + Environment.TickCount64 ?? state.LastTimeMs;
+    private long NowMsOf(QueueEngine state) => Node.Status.LogTimeMs ?? state.LastTimeMs;
 
     private async Task<T> QueryStreamAsync<T>(QueueName queue, Func<QueueEngine, StreamView, T> query)
         where T : struct

@@ -78,7 +78,7 @@ public sealed partial class BrokerSession
         OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
         while (await ReadAsync(state => state.VirtualHosts().Find(result.Reply.VirtualHostDeleted.Id) is not null))
         {
-            await Task.Delay(RemovalPollMs, Aborted);
+            await Task.Delay(TimeSpan.FromMilliseconds(RemovalPollMs), Clock, Aborted);
         }
 
         LastIndex = result.Index;

@@ -60,6 +60,8 @@ public sealed partial class BrokerSession
 
     internal IQueueService Node => _broker.Node;
 
+    internal TimeProvider Clock => _broker.Clock;
+
     private CancellationToken Aborted => _connection.Aborted;
 
     /// <summary>

@@ -16,7 +16,7 @@ internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
     /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
     public async Task<ReadResult<TValue>?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
     {
-        using var deadline = new CancellationTokenSource(timeout);
+        using var deadline = new CancellationTokenSource(timeout, queues.Clock);
         try
         {
             await _turn.WaitAsync(deadline.Token);

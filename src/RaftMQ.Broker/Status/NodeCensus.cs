@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Contracts;
 
@@ -8,7 +7,7 @@ namespace RaftMQ.Broker.Status;
 /// Asks all members how they are, for answers that an operator acts on, such as whether a node may be stopped. Concurrent
 /// callers share one round of questions, so clients cannot flood the other nodes.
 /// </summary>
-internal sealed class NodeCensus(NodeMonitor monitor, PeerQuestions peers)
+internal sealed class NodeCensus(NodeMonitor monitor, PeerQuestions peers, TimeProvider clock)
 {
     /// <summary>How long a round waits for a member that hangs or is cut off.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);
@@ -19,13 +18,13 @@ internal sealed class NodeCensus(NodeMonitor monitor, PeerQuestions peers)
     /// <summary>Returns the result of a round that began at most <paramref name="maxAge"/> before this call.</summary>
     public async Task<NodeRoster> TakeAsync(TimeSpan maxAge, CancellationToken cancellation)
     {
-        long called = Stopwatch.GetTimestamp();
+        long called = clock.GetTimestamp();
         await _turn.WaitAsync(cancellation);
         try
         {
-            if (_latest is not { } latest || Stopwatch.GetElapsedTime(latest.Began, called) >= maxAge)
+            if (_latest is not { } latest || clock.GetElapsedTime(latest.Began, called) >= maxAge)
             {
-                long began = Stopwatch.GetTimestamp();
+                long began = clock.GetTimestamp();
                 (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(new() { Process = true }, _timeout);
                 _latest = latest = (began, new NodeRoster(monitor.Node, replies));
             }

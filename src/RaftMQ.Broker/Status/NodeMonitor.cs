@@ -65,7 +65,7 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
 
     /// <summary>Why clients should not be sent to this node; null if the node is ready.</summary>
     public Problem? WhyNotReady() =>
-        NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested, Environment.TickCount64)
+        NodeProblems.WhyNotReady(Status, options.Replica.Forward, Draining.IsCancellationRequested)
         ?? (Setup.IsCompleted ? null : new Problem(Reason.NotReady, "it creates its first user or imports its definitions"));
 
     /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
@@ -82,7 +82,7 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
         return new ProcessFacts
         {
             Pid = process.Id,
-            UptimeMs = (long)(DateTime.UtcNow - process.StartTime.ToUniversalTime()).TotalMilliseconds,
+            UptimeMs = (long)(TimeProvider.System.GetUtcNow() - process.StartTime).TotalMilliseconds,
             Processors = Environment.ProcessorCount,
             IsStopping = IsStopping,
             Memory = new(Environment.WorkingSet, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
@@ -102,7 +102,7 @@ public sealed class NodeMonitor(IQueueService queues, NodeOptions options, Clien
         NodeStatus status = Status;
         return new NodeFacts(
             StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
-            IsCurrent: NodeProblems.WhyNotReady(status, forwards: true, isStopping: false, Environment.TickCount64) is null,
+            IsCurrent: NodeProblems.WhyNotReady(status, forwards: true, isStopping: false) is null,
             status.AcceptsPublishes, status.Gauges, options.Replica.MemoryBudgetBytes, Environment.WorkingSet, AmqpConnections,
             version, WholeCertificateDays, LimitUse.OfNode(clients.Counts, Node), status.DiskShare);
     }

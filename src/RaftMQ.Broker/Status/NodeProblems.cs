@@ -29,15 +29,14 @@ internal static class NodeProblems
     /// <summary>Why the node cannot serve requests now; null if the node is ready.</summary>
     /// <param name="forwards">Whether a follower forwards requests to the leader. False in <c>raftmq classroom</c>.</param>
     /// <param name="isStopping">Whether the node drains its clients.</param>
-    /// <param name="nowMs">The time on the clock of <see cref="Environment.TickCount64"/>.</param>
-    public static Problem? WhyNotReady(NodeStatus status, bool forwards, bool isStopping, long nowMs) => status switch
+    public static Problem? WhyNotReady(NodeStatus status, bool forwards, bool isStopping) => status switch
     {
         _ when isStopping || status.Phase is NodePhase.Stopping or NodePhase.Stopped => new Problem(Reason.Stopping),
         { Phase: NodePhase.Removed or NodePhase.OlderCopy } or { Leader: null } => Outcomes.NoLeader(status),
         { Phase: NodePhase.Member, Serving.HasEnded: true } =>
             new Problem(Reason.NoLeader, "this node is cut off: no leader confirms that it hears this node"),
         { Role: not Role.Leader } when !forwards => new Problem(Reason.NotLeader),
-        { Phase: NodePhase.Member } when status.IsCaughtUp || nowMs - status.CaughtUpAtMs <= MaxLagMs => null,
+        { Phase: NodePhase.Member, BehindMs: <= MaxLagMs } => null,
         _ => new Problem(Reason.NotReady),
     };
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Broker.Cluster;
 using RaftMQ.Broker.History;
 using RaftMQ.Broker.Security;
@@ -35,9 +34,9 @@ internal sealed class OverviewSampler(
     {
         lock (_gate)
         {
-            if (_latest is null || (_latest.IsCompleted && Stopwatch.GetElapsedTime(_latestTimestamp) >= _interval))
+            if (_latest is null || (_latest.IsCompleted && queues.Clock.GetElapsedTime(_latestTimestamp) >= _interval))
             {
-                _latestTimestamp = Stopwatch.GetTimestamp();
+                _latestTimestamp = queues.Clock.GetTimestamp();
                 _latest = Task.Run(SampleAsync);
             }
 
@@ -51,8 +50,8 @@ internal sealed class OverviewSampler(
         OverviewSample sample;
         while ((sample = await GetAsync()) == previous)
         {
-            double waitMs = (_interval - Stopwatch.GetElapsedTime(Volatile.Read(ref _latestTimestamp))).TotalMilliseconds;
-            await Task.Delay((int)Math.Max(0, waitMs) + 1, cancellation);
+            double waitMs = (_interval - queues.Clock.GetElapsedTime(Volatile.Read(ref _latestTimestamp))).TotalMilliseconds;
+            await Task.Delay(TimeSpan.FromMilliseconds((int)Math.Max(0, waitMs) + 1), queues.Clock, cancellation);
         }
 
         return sample;
@@ -60,8 +59,8 @@ internal sealed class OverviewSampler(
 
     private async Task<OverviewSample> SampleAsync()
     {
-        long timeMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        long? logTimeMs = queues.Status.LogTimeOffsetMs + Environment.TickCount64;
+        long timeMs = queues.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        long? logTimeMs = queues.Status.LogTimeMs;
         Task<ReadResult<QueueSurvey>?> reading = _reads.ReadAsync(engine => QueueSurvey.Of(engine, logTimeMs, history, gaps));
         (uint Node, PeerResponse Reply)[] replies = await peers.AskAllAsync(new PeerQuestion { Facts = true }, _timeout);
         ReadResult<QueueSurvey>? read = await reading;

@@ -31,7 +31,8 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         CancellationToken cancellation)
     {
         WatchedQueue? watched = queue is null ? null
-            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, _readTimeout));
+            : new(await FindAsync(caller, queue, virtualHost, cancellation), virtualHost, new LocalReads(queues, _readTimeout),
+                queues.Clock);
         Admit(caller.Login.User, caller.Role >= UserRole.Monitor ? MaxStreams : MaxStreams - ReservedStreams);
         try
         {
@@ -117,7 +118,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
         _ => null,
     };
 
-    private sealed class WatchedQueue(QueueName name, string hostName, LocalReads reads)
+    private sealed class WatchedQueue(QueueName name, string hostName, LocalReads reads, TimeProvider clock)
     {
         public QueueName Name => name;
 
@@ -129,7 +130,7 @@ internal sealed class OverviewStreams(IQueueService queues, NodeMonitor monitor,
             ReadResult<Reading?>? read = await reads.ReadAsync(engine => Read(engine, history));
             OverviewRates? rates = isStale ? null : read?.Value?.Rates;
             return read?.Outcome != RequestOutcome.Replied ? null : new QueueOverview(
-                name.ToString(), hostName, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), read.Value.Value?.Totals, rates);
+                name.ToString(), hostName, clock.GetUtcNow().ToUnixTimeMilliseconds(), read.Value.Value?.Totals, rates);
         }
 
         public async Task<List<HistoryPoint>> ReadHistoryAsync(Sampler history) =>

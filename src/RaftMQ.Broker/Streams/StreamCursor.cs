@@ -231,7 +231,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
 
     private async Task StoreLaterAsync()
     {
-        await Task.Delay(_storeInterval);
+        await Task.Delay(_storeInterval, session.Clock);
         Volatile.Write(ref _isStoreScheduled, false);
         await StoreAsync();
     }

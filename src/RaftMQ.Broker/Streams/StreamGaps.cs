@@ -1,10 +1,11 @@
 using System.Diagnostics.Metrics;
+using RaftMQ.Node;
 using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Broker.Streams;
 
 /// <summary>Counts the messages that left a stream before a reader of this node had read them. Thread-safe.</summary>
-internal sealed class StreamGaps
+internal sealed class StreamGaps(TimeProvider clock)
 {
     private const int MaxStreams = 1_000;
     private const int KeptMs = 10 * 60_000;
@@ -36,7 +37,7 @@ internal sealed class StreamGaps
                 _byStream.Remove(_byStream.MinBy(each => each.Value.LastMs).Key);
             }
 
-            _byStream.Add(stream, (earlier + messages, Environment.TickCount64));
+            _byStream.Add(stream, (earlier + messages, clock.NowMs()));
         }
     }
 
@@ -49,5 +50,5 @@ internal sealed class StreamGaps
         }
     }
 
-    private static bool IsRecent(long timeMs) => Environment.TickCount64 - timeMs < KeptMs;
+    private bool IsRecent(long timeMs) => clock.NowMs() - timeMs < KeptMs;
 }

@@ -52,7 +52,7 @@ internal static class BackupCommand
 
         string? passphrase = source?.ReadNew();
         using UnfinishedFile file = Begin(path);
-        using var api = new ApiClient(nodes, credentials, Console.Error.WriteLine);
+        using var api = new ApiClient(nodes, credentials, CommandConsole.Error.WriteLine);
         using var download = new BackupDownload(await api.ChooseNodeAsync(cancellation), credentials);
         try
         {
@@ -60,7 +60,7 @@ internal static class BackupCommand
                 : await BackupEncryption.WriteAsync(file.Content, passphrase, plain => download.ToAsync(plain, cancellation));
             file.Finish();
             string kind = passphrase is null ? "" : ", encrypted";
-            Console.WriteLine($"{path}: {bytes:N0} bytes{kind}; to restore it: raftmq restore {path} --data DIR");
+            CommandConsole.Out.WriteLine($"{path}: {bytes:N0} bytes{kind}; to restore it: raftmq restore {path} --data DIR");
             return ExitCode.Ok.Value;
         }
         catch (CommandFailedException refused)

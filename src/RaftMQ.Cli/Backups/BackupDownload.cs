@@ -64,7 +64,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private static async Task<long> CopyAsync(
         Func<Memory<byte>, Task<int>> readAsync, Stream file, CancellationToken cancellation)
     {
-        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        using ProgressLine? progress = ProgressLine.OfTerminal();
         var check = new TransferCheck();
         byte[] buffer = new byte[PieceBytes];
         int head = 0;

@@ -16,7 +16,7 @@ internal sealed class PassphraseSource(string? file)
     private const int MinLength = 12;
     private const int MaxLength = 256;
 
-    private readonly string? _variable = Environment.GetEnvironmentVariable(Variable);
+    private readonly string? _variable = CommandConsole.Variable(Variable);
 
     /// <summary>The name of the option or variable that provides the passphrase; null if neither is set.</summary>
     public string? GivenBy => file is not null ? OptionName : _variable is not null ? Variable : null;

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Apply;
@@ -90,8 +91,8 @@ internal static class RecoverCommand
             RequireSettled(path, files);
             ServerIdentity old = IdentityFile.Read(files)
                 ?? throw Refused(HasSetAsideFiles(files) ? OnlySetAsideFiles(path) : $"{path} is not the data folder of a node");
-            using ProgressLine? progress = Console.IsErrorRedirected ? null
-                : new ProgressLine(Console.Error, TimeProvider.System);
+            using ProgressLine? progress = CommandConsole.IsErrorRedirected ? null
+                : new ProgressLine(CommandConsole.Error, TimeProvider.System);
             using ReplicaFolder folder = ReplicaFolder.Open(
                 new ShadowFileSystem(files), old.Server.Node, new WalOptions(), RestoreCommand.DrawId, progress is null ? null
                 : progress.Report,
@@ -103,11 +104,11 @@ internal static class RecoverCommand
                     : $"{path} contains no data: its node was never a member of a cluster");
             Member member = RestoreCommand.Validated(MemberOf(path, folder, old.Server.Node, client, peer));
             string warning = cuts is { Skip.Count: 0, StopBefore: null } ? MajorityWarning(found) : CutWarning(cuts, dropped);
-            Console.WriteLine(Summary(path, folder.Identity, found));
-            Console.WriteLine(warning + (HasSetAsideFiles(files) ? SetAsideNote : ""));
+            CommandConsole.Out.WriteLine(Summary(path, folder.Identity, found));
+            CommandConsole.Out.WriteLine(warning + (HasSetAsideFiles(files) ? SetAsideNote : ""));
             RequireConfirmed(folder.Identity.Cluster, confirmation);
             ServerIdentity identity = Fill(data, found, member);
-            Console.WriteLine(
+            CommandConsole.Out.WriteLine(
                 $"{data}: node {identity.Server.Node} of the new cluster {identity.Cluster}. Start it with raftmq serve, with "
                 + "this folder as its dataFolder and this node as its only member; "
                 + "then add nodes with empty folders (raftmq serve --join, raftmq cluster add)");
@@ -277,8 +278,8 @@ internal static class RecoverCommand
         string wanted = cluster.ToString()[..ConfirmationDigits];
         if (confirmation is null)
         {
-            Console.Write($"Type the first {ConfirmationDigits} digits of the old cluster's id to continue: ");
-            confirmation = Console.ReadLine();
+            CommandConsole.Out.Write($"Type the first {ConfirmationDigits} digits of the old cluster's id to continue: ");
+            confirmation = CommandConsole.In.ReadLine();
         }
 
         if (confirmation?.Trim() != wanted)
@@ -293,7 +294,7 @@ internal static class RecoverCommand
     private static ServerIdentity Fill(string data, MinorityRecovery found, Member member)
     {
         using var folder = new NewDataFolder(data);
-        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        using ProgressLine? progress = ProgressLine.OfTerminal();
         ServerIdentity identity = BackupRestore.Fill(
             folder.Files, Pieces(found, progress), member, new WalOptions(), RestoreCommand.DrawId,
             TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()).Identity;

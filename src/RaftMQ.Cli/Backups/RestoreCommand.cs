@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Replica.Disk;
@@ -64,7 +65,7 @@ internal static class RestoreCommand
             Stream content = ContentOf(file, passphrase);
             NewDataFolder.RequireEmpty(data);
             (RestoredState state, ServerIdentity identity) = Fill(file, content, data, member);
-            Console.WriteLine(
+            CommandConsole.Out.WriteLine(
                 $"{data}: {Plural.Of(state.Machine.MessageCount, "message")} in "
                 + $"{Plural.Of(state.Machine.QueueCount, "queue")}; node "
                 + $"{identity.Server.Node} of the new cluster {identity.Cluster}. "
@@ -125,8 +126,7 @@ internal static class RestoreCommand
         FileStream file, Stream content, string data, Member member)
     {
         using var folder = new NewDataFolder(data);
-        using ProgressLine? progress = Console.IsErrorRedirected || !file.CanSeek ? null
-            : new ProgressLine(Console.Error, TimeProvider.System);
+        using ProgressLine? progress = file.CanSeek ? ProgressLine.OfTerminal() : null;
         (RestoredState State, ServerIdentity Identity) filled = BackupRestore.Fill(
             folder.Files, Pieces(file, content, progress), member, new WalOptions(), DrawId,
             TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(), heap: MemoryShares.Heap);

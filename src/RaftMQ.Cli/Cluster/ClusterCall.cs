@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using RaftMQ.Client;
 using RaftMQ.Client.Login;
@@ -23,7 +22,7 @@ internal sealed class ClusterCall : IDisposable
     /// <param name="report">Receives the lines of progress; by default they go to standard error.</param>
     public ClusterCall(IReadOnlyList<Uri> nodes, string advice, Action<string>? report = null, ClientCredentials? login = null)
     {
-        _report = report ?? Console.Error.WriteLine;
+        _report = report ?? CommandConsole.Error.WriteLine;
         Api = new ApiClient(nodes, login ?? ClientCredentials.None, _report)
         {
             Advice = advice,
@@ -37,7 +36,8 @@ internal sealed class ClusterCall : IDisposable
 
     /// <summary>Prints the report as JSON if <c>--json</c> is given. Otherwise prints the text.</summary>
     public Task PrintAsync(ClusterReport report, string text) =>
-        Console.Out.WriteLineAsync(PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
+        CommandConsole.Out.WriteLineAsync(
+            PrintsJson ? JsonSerializer.Serialize(report, ClusterReportJson.Default.ClusterReport) : text);
 
     /// <summary>Waits until a change is complete and the cluster has a leader. Then prints the members.</summary>
     /// <param name="pending">Describes what is still missing; returns null when the change is complete.</param>
@@ -50,7 +50,7 @@ internal sealed class ClusterCall : IDisposable
     {
         string? known = null;
         string? reported = null;
-        long reportedAt = Stopwatch.GetTimestamp();
+        long reportedAt = TimeProvider.System.GetTimestamp();
         using CancellationTokenSource limit = deadline.Link(cancellation);
         try
         {
@@ -58,13 +58,13 @@ internal sealed class ClusterCall : IDisposable
             while ((pending(report) ?? (report.LeadingMember is null ? "done, and the members elect a leader" : null)) is { } now)
             {
                 known = ClusterText.WithMissing(now, report);
-                if (known != reported && Stopwatch.GetElapsedTime(reportedAt) >= ProgressInterval)
+                if (known != reported && TimeProvider.System.GetElapsedTime(reportedAt) >= ProgressInterval)
                 {
-                    (reported, reportedAt) = (known, Stopwatch.GetTimestamp());
+                    (reported, reportedAt) = (known, TimeProvider.System.GetTimestamp());
                     _report(known);
                 }
 
-                await Task.Delay(PollInterval, limit.Token);
+                await Task.Delay(PollInterval, TimeProvider.System, limit.Token);
                 report = await TryGetClusterAsync(limit.Token) ?? report;
             }
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Cluster;
@@ -99,7 +100,7 @@ internal static class ClusterCommand
             string done = ClusterText.Replaced(before, leaves, newcomer);
             if (ClusterText.OtherIsDown(before, leaves) is { } warning)
             {
-                await Console.Error.WriteLineAsync(warning);
+                await CommandConsole.Error.WriteLineAsync(warning);
             }
 
             await cluster.Api.AddMemberAsync(newcomer, member, deadline, cancellation);
@@ -127,7 +128,7 @@ internal static class ClusterCommand
             string done = $"node {moves} has new addresses from its next start: client {arguments.GetValue(client)}, peer "
                 + $"{arguments.GetValue(peer)}";
             await (cluster.PrintsJson ? cluster.PrintAsync(await cluster.Api.GetClusterAsync(cancellation), done)
-                : Console.Out.WriteLineAsync(done));
+                : CommandConsole.Out.WriteLineAsync(done));
         });
     }
 
@@ -163,7 +164,8 @@ internal static class ClusterCommand
             }
 
             ApiReply<ClusterLimitValues> reply = await cluster.Api.ClusterLimitsAsync(changes, cancellation);
-            await Console.Out.WriteLineAsync(cluster.PrintsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
+            await CommandConsole.Out.WriteLineAsync(
+                cluster.PrintsJson ? reply.Json.GetRawText() : ClusterText.Limits(reply.Value));
         });
     }
 
@@ -188,7 +190,7 @@ internal static class ClusterCommand
     }
 
     private static Task WarnOfCertificateAsync(Uri url, uint removed) => url.Scheme != Uri.UriSchemeHttps ? Task.CompletedTask
-        : Console.Error.WriteLineAsync(
+        : CommandConsole.Error.WriteLineAsync(
             $"the certificate of node {removed} still gives full control; if others can get its key, replace the authority, "
             + "beginning with raftmq secure authority add (docs/operations/secure-a-cluster.md#replace-the-authority)");
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 
@@ -44,7 +45,7 @@ internal static class DefinitionsCommand
             ];
             if (users.Length > 0)
             {
-                await Console.Error.WriteLineAsync(
+                await CommandConsole.Error.WriteLineAsync(
                     "warning: RabbitMQ cannot read the hashes of these users, so they would have no password there: "
                     + string.Join(", ", users));
             }
@@ -108,7 +109,7 @@ internal static class DefinitionsCommand
     {
         try
         {
-            await using Stream input = path == Standard ? Console.OpenStandardInput() : File.OpenRead(path);
+            await using Stream input = path == Standard ? CommandConsole.OpenStandardInput() : File.OpenRead(path);
             byte[] bytes = GC.AllocateUninitializedArray<byte>(HttpLimits.LargestBodyBytes + 1);
             int length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false);
             return length < bytes.Length ? bytes.AsMemory(0, length) : throw new CommandFailedException(
@@ -133,7 +134,7 @@ internal static class DefinitionsCommand
                 options.UnixCreateMode = OwnerOnly;
             }
 
-            using Stream output = path == Standard ? Console.OpenStandardOutput() : new FileStream(path, options);
+            using Stream output = path == Standard ? CommandConsole.OpenStandardOutput() : new FileStream(path, options);
 
             // A file that exists keeps its mode, so set the mode again. A device such as /dev/null is left alone.
             if (output is FileStream file && !OperatingSystem.IsWindows()

@@ -12,13 +12,13 @@ internal sealed class ChildProcess : IDisposable
     private static readonly string[] OverridePrefixes = ["RAFTMQ_", "RABBITMQ_"];
 
     private readonly Process _process;
-    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly long _started = TimeProvider.System.GetTimestamp();
 
     private ChildProcess(Process process) => _process = process;
 
     public int Pid => _process.Id;
 
-    public TimeSpan RanFor => Stopwatch.GetElapsedTime(_started);
+    public TimeSpan RanFor => TimeProvider.System.GetElapsedTime(_started);
 
     /// <summary>Starts a node with this program.</summary>
     /// <param name="configuration">The configuration file of the node.</param>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -34,7 +35,7 @@ internal static class DevAddCommand
         folder.Save(plan.With(node));
         await cluster.UntilAsync(
             next => ClusterText.Arrival(next, (uint)node.Id, "`raftmq dev` starts it"), deadline, cancellation);
-        await Console.Out.WriteLineAsync($"node {node.Id} accepts requests at http://{plan.ClientAddress(node.Id)}");
+        await CommandConsole.Out.WriteLineAsync($"node {node.Id} accepts requests at http://{plan.ClientAddress(node.Id)}");
         return ExitCode.Ok.Value;
     }
 

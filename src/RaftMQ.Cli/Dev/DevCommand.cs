@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Broker;
+using RaftMQ.Client.Login;
 using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Logging;
@@ -91,7 +92,7 @@ internal static class DevCommand
 
         DevPlan plan = (last ?? DevPlan.Create(port ?? DefaultPort, count)).WithRabbitPorts(amqpPort, managementPort);
         folder.Save(plan);
-        var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !Console.IsOutputRedirected);
+        var screen = new DevScreen(OutputQueue.ToStandardOutput(OnSeparateLine), isTerminal: !CommandConsole.IsOutputRedirected);
         foreach (DevNode node in plan.Nodes)
         {
             screen.Port(node, "AMQP clients", node.AmqpPort, amqpPort + node.Id - 1);

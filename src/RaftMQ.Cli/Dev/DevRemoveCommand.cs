@@ -1,7 +1,7 @@
 using System.CommandLine;
-using System.Diagnostics;
 using RaftMQ.Cli.Cluster;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
@@ -58,7 +58,7 @@ internal static class DevRemoveCommand
         await cluster.Api.RemoveMemberAsync(node, deadline, cancellation);
         if (asked is null)
         {
-            await Console.Error.WriteLineAsync($"node {node} leaves");
+            await CommandConsole.Error.WriteLineAsync($"node {node} leaves");
         }
 
         await cluster.UntilAsync(
@@ -75,7 +75,7 @@ internal static class DevRemoveCommand
         }
 
         double left = Math.Clamp(deadline.SecondsLeft, MinProcessEndSeconds, MaxProcessEndSeconds);
-        await Console.Out.WriteLineAsync(
+        await CommandConsole.Out.WriteLineAsync(
             await IsDeletedAsync(path, TimeSpan.FromSeconds(left), cancellation)
                 ? $"node {node} has stopped, and its data is deleted"
                 : $"node {node} was removed; when its process has ended, delete its folder {path}");
@@ -84,10 +84,10 @@ internal static class DevRemoveCommand
 
     private static async Task<bool> IsDeletedAsync(string path, TimeSpan timeout, CancellationToken cancellation)
     {
-        long began = Stopwatch.GetTimestamp();
-        while (Directory.Exists(path) && Stopwatch.GetElapsedTime(began) < timeout)
+        long began = TimeProvider.System.GetTimestamp();
+        while (Directory.Exists(path) && TimeProvider.System.GetElapsedTime(began) < timeout)
         {
-            await Task.Delay(PollInterval, cancellation);
+            await Task.Delay(PollInterval, TimeProvider.System, cancellation);
         }
 
         return !Directory.Exists(path);

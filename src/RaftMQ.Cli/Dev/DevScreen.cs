@@ -101,7 +101,7 @@ internal sealed class DevScreen
         exitCode > 128 ? $"signal {exitCode - 128}" : $"exit code {exitCode}{why}";
 
     private void Event(string who, string what) =>
-        Line($"{Dim(DateTime.Now.ToString("HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture))}  {who,-8}  {what}");
+        Line($"{Dim(FormattableString.Invariant($"{TimeProvider.System.GetLocalNow():HH:mm:ss}"))}  {who,-8}  {what}");
 
     private void Line(string line) => _out.WriteLine(line);
 

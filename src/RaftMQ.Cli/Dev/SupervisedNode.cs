@@ -89,7 +89,7 @@ internal sealed class SupervisedNode
                 return exitCode;
             }
 
-            await Task.Delay(wait.Value, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);
+            await Task.Delay(wait.Value, TimeProvider.System, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);
         }
     }
 

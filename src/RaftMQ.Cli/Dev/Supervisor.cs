@@ -1,4 +1,5 @@
 using RaftMQ.Contracts;
+using RaftMQ.Node;
 
 namespace RaftMQ.Cli.Dev;
 
@@ -17,7 +18,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
 
     private readonly Dictionary<int, SupervisedNode> _nodes = [];
     private readonly List<Task> _removals = [];
-    private readonly long _started = Environment.TickCount64;
+    private readonly long _started = TimeProvider.System.NowMs();
     private DevPlan _plan = first;
     private string? _problem;
     private ulong _leadersTerm;
@@ -31,12 +32,12 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     {
         screen.Starting(_plan.Nodes.Count, folder.Path);
         StartMissing();
-        using var timer = new PeriodicTimer(PollInterval);
-        var stopped = Task.Delay(Timeout.Infinite, stop.Requested);
+        using var timer = new PeriodicTimer(PollInterval, TimeProvider.System);
+        var stopped = Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop.Requested);
         while (await NextLookAsync(timer, stop.Requested))
         {
             FollowPlan(stop.KillRequested);
-            if (Environment.TickCount64 >= _nextLookMs || !_nodes.Values.All(node => node.IsRunning))
+            if (TimeProvider.System.NowMs() >= _nextLookMs || !_nodes.Values.All(node => node.IsRunning))
             {
                 await Task.WhenAny(LookAsync(), stopped);
             }
@@ -116,7 +117,7 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
     private async Task StopAsync(SupervisedNode node, CancellationToken killRequested)
     {
         node.Stop();
-        await Task.WhenAny(node.Ended, Task.Delay(StopTimeout, killRequested));
+        await Task.WhenAny(node.Ended, Task.Delay(StopTimeout, TimeProvider.System, killRequested));
         if (!node.Ended.IsCompleted && node.Kill())
         {
             Interlocked.Increment(ref _killed);
@@ -137,8 +138,8 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         bool isComplete = mayHaveLeader && Array.TrueForAll(views, view => view.Role != NodeView.NotRunning);
 
         // Stop polling nodes that want a login, because they write each refusal to the audit log.
-        _nextLookMs = !isComplete ? 0 : isHidden ? long.MaxValue : Environment.TickCount64 + SettledIntervalMs;
-        if (!_tableIsShown && (isComplete || Environment.TickCount64 - _started >= TableAfterAtMost.TotalMilliseconds))
+        _nextLookMs = !isComplete ? 0 : isHidden ? long.MaxValue : TimeProvider.System.NowMs() + SettledIntervalMs;
+        if (!_tableIsShown && (isComplete || TimeProvider.System.NowMs() - _started >= TableAfterAtMost.TotalMilliseconds))
         {
             screen.Table(_plan, views, folder.Path);
             _tableIsShown = true;

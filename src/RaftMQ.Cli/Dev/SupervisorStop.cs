@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using RaftMQ.Server.Hosting;
 
@@ -29,12 +28,12 @@ internal sealed class SupervisorStop
 
     private void OnSignal()
     {
-        long firstAt = Interlocked.CompareExchange(ref _firstAt, Stopwatch.GetTimestamp(), 0);
+        long firstAt = Interlocked.CompareExchange(ref _firstAt, TimeProvider.System.GetTimestamp(), 0);
         if (firstAt == 0)
         {
             _stop.Cancel();
         }
-        else if (Stopwatch.GetElapsedTime(firstAt) > SameRequest)
+        else if (TimeProvider.System.GetElapsedTime(firstAt) > SameRequest)
         {
             _kill.Cancel();
         }

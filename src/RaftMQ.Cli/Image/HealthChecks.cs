@@ -73,7 +73,7 @@ internal static class HealthChecks
         string path = variable(SocketVariable)
             ?? throw ToolCall.Wrong($"{SocketVariable} is not set; give it the value of the node's setting statusSocket");
         TimeSpan timeout = call.Timeout ?? (check.Waits ? WaitTimeout : CheckTimeout);
-        using var limit = new CancellationTokenSource(timeout);
+        using var limit = new CancellationTokenSource(timeout, TimeProvider.System);
         try
         {
             await RequireThisContainerAsync(call.Options.GetValueOrDefault("--node"), variable, limit.Token);
@@ -111,7 +111,7 @@ internal static class HealthChecks
                     : $"the node is not ready: {status.WhyNotReady}");
             }
 
-            await Task.Delay(WaitPause, cancellation);
+            await Task.Delay(WaitPause, TimeProvider.System, cancellation);
         }
     }
 

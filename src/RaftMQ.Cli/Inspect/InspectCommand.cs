@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftMQ.Cli.Terminal;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Logging;
 using RaftMQ.Storage;
@@ -84,11 +85,11 @@ internal static class InspectCommand
         using IDisposable taken = files.TryLock() ?? throw new CommandFailedException(
             ExitCode.DataRefused,
             $"the data folder {fullPath} is in use by another process; stop that one, or inspect a copy of the folder");
-        using Stream output = Console.OpenStandardOutput();
+        using Stream output = CommandConsole.OpenStandardOutput();
         using var text = new StreamWriter(output, bufferSize: OutputBufferBytes);
 
         // Show no progress line if the entries are listed on the terminal, because that listing shows the progress already.
-        bool showsProgress = !Console.IsErrorRedirected && (range is null || Console.IsOutputRedirected);
+        bool showsProgress = !CommandConsole.IsErrorRedirected && (range is null || CommandConsole.IsOutputRedirected);
         JsonDocumentWriter? document = json ? new JsonDocumentWriter(output, range) : null;
         IJournalVisitor? visitor = document ?? (range is { } wanted ? new TextListing(text, wanted) : (IJournalVisitor?)null);
         FolderInspection folder = Read(files, visitor, showsProgress);
@@ -109,7 +110,7 @@ internal static class InspectCommand
 
     private static FolderInspection Read(IFileSystem files, IJournalVisitor? visitor, bool showsProgress)
     {
-        using ProgressLine? progress = showsProgress ? new ProgressLine(Console.Error, TimeProvider.System) : null;
+        using ProgressLine? progress = showsProgress ? new ProgressLine(CommandConsole.Error, TimeProvider.System) : null;
         return FolderInspection.Run(files, new WalOptions(), visitor, progress is null ? null : progress.Report);
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -40,13 +41,13 @@ internal static class MessageCommand
     {
         ApiReply<PeekResponse> reply = await call.Api.GetMessageAsync(queue, handle, call.Cancellation);
         PeekedMessageResponse message = reply.Value.Messages[0];
-        if (call.IsJson || !Console.IsOutputRedirected)
+        if (call.IsJson || !CommandConsole.IsOutputRedirected)
         {
             call.Print(reply, Table.Printable(message.Body ?? message.BodyBase64!));
             return;
         }
 
-        await using Stream output = Console.OpenStandardOutput();
+        await using Stream output = CommandConsole.OpenStandardOutput();
         await output.WriteAsync(
             message.Body is { } text ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(message.BodyBase64!));
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Win32.SafeHandles;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -22,8 +23,14 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     /// </remarks>
     public static MessageOutput OfProcess(bool isJson)
     {
+        if (CommandConsole.Redirection is not null || OperatingSystem.IsWindows())
+        {
+            return new MessageOutput(CommandConsole.OpenStandardOutput(), !CommandConsole.IsOutputRedirected, isJson);
+        }
+
         var file = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
-        return new MessageOutput(file.CanSeek ? Console.OpenStandardOutput() : file, !Console.IsOutputRedirected, isJson);
+        return new MessageOutput(
+            file.CanSeek ? CommandConsole.OpenStandardOutput() : file, !CommandConsole.IsOutputRedirected, isJson);
     }
 
     /// <summary>Writes a message as a line.</summary>

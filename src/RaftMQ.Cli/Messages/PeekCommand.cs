@@ -4,6 +4,7 @@ using RaftMQ.Broker;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -41,20 +42,20 @@ internal static class PeekCommand
         };
         return command.Runs(async call =>
         {
-            int bodyBytes = Console.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
+            int bodyBytes = CommandConsole.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
             ApiReply<PeekResponse> reply = await call.Api.PeekAsync(
                 call.Get(queue), call.Get(state)!, call.Get(most) ?? 10, bodyBytes, call.Get(search), call.Cancellation);
             IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
             if (reply.Value.Searched is { } searched)
             {
-                Console.Error.WriteLine($"searched the first {Plural.Of(searched, $"{call.Get(state)} message")}");
+                CommandConsole.Error.WriteLine($"searched the first {Plural.Of(searched, $"{call.Get(state)} message")}");
             }
 
             if (call.IsJson)
             {
                 foreach (JsonElement message in reply.Items("messages"))
                 {
-                    Console.Out.WriteLine(message.GetRawText());
+                    CommandConsole.Out.WriteLine(message.GetRawText());
                 }
             }
             else

@@ -4,6 +4,7 @@ using RaftMQ.Broker;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Storage.Wal;
 
@@ -75,7 +76,7 @@ internal static class PublishCommand
         }
         catch (OperationCanceledException)
         {
-            await Console.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(publisher.Lines + 1, null)}");
+            await CommandConsole.Error.WriteLineAsync($"raftmq: stopped; {PublishedLines.Progress(publisher.Lines + 1, null)}");
             return stop.ExitCode;
         }
 
@@ -85,7 +86,7 @@ internal static class PublishCommand
 
     private static async Task WithProgressAsync(LinePublisher publisher, Stream input, CancellationToken stop)
     {
-        using ProgressLine? progress = Console.IsErrorRedirected ? null : new ProgressLine(Console.Error, TimeProvider.System);
+        using ProgressLine? progress = ProgressLine.OfTerminal();
         long length = input.CanSeek ? input.Length : 0;
         var lines = new LineReader(input);
         await publisher.PublishAsync(lines, () => progress?.Report(new RecoveryProgress(lines.BytesRead, length)), stop);

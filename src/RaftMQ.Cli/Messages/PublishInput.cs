@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -38,10 +39,10 @@ internal sealed class PublishInput
 
         if (file is null)
         {
-            return body is null && !Console.IsInputRedirected && !HasLines(arguments)
+            return body is null && !CommandConsole.IsInputRedirected && !HasLines(arguments)
                 ? throw new CommandFailedException(
                     ExitCode.Configuration, "BODY is missing; give a text, --file FILE, or - to type the message")
-                : Console.OpenStandardInput();
+                : CommandConsole.OpenStandardInput();
         }
 
         try

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -50,7 +51,7 @@ internal static class ReceiveCommand
 
             if (receiver.Late > 0)
             {
-                await Console.Error.WriteLineAsync(
+                await CommandConsole.Error.WriteLineAsync(
                     $"{Plural.Of(receiver.Late, "message")} written too late: somebody else gets them, too");
             }
         });

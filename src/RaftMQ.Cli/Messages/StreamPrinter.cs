@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
@@ -51,7 +52,7 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
         next = page.Messages is [var first, ..] ? next with { Offset = first.Offset } : next;
         if (page.Skipped > 0)
         {
-            await Console.Error.WriteLineAsync(
+            await CommandConsole.Error.WriteLineAsync(
                 $"skipped {Plural.Of(page.Skipped, "message")} that the stream no longer has; "
                 + $"continuing at offset {next.Offset}");
         }

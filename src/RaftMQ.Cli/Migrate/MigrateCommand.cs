@@ -71,7 +71,8 @@ internal sealed class MigrateCommand
         await using var source = new RemoteBroker(_from.Read(arguments, allowsInsecure));
         await using var target = new RemoteBroker(_to.Read(arguments, allowsInsecure));
         MigrationOptions options = OptionsOf(arguments, source.Address.VirtualHost, target.Address.VirtualHost);
-        var output = new MigrationOutput(Console.Out, Console.Error, arguments.GetValue(_json), !Console.IsErrorRedirected);
+        var output = new MigrationOutput(
+            CommandConsole.Out, CommandConsole.Error, arguments.GetValue(_json), !CommandConsole.IsErrorRedirected);
         using var interruption = new Interruption();
         try
         {

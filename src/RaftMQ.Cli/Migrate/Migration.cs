@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
@@ -51,7 +50,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     private readonly List<string> _warnings = [];
     private QueueMove[] _current = [];
     private MoveContext _context = null!;
-    private long _copiedAt = Stopwatch.GetTimestamp();
+    private long _copiedAt = TimeProvider.System.GetTimestamp();
 
     private string HostPath => options.VirtualHost is { } host ? "/" + Uri.EscapeDataString(host) : "";
 
@@ -164,7 +163,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         Task moving = MoveAsync(stop);
         Task renewing = RenewAsync(() => moving.IsCompleted);
-        while (await Task.WhenAny(moving, Task.Delay(RoundInterval, CancellationToken.None)) != moving)
+        while (await Task.WhenAny(moving, Task.Delay(RoundInterval, TimeProvider.System, CancellationToken.None)) != moving)
         {
             QueueMove[] moves = _current;
             QueueMove? stuck = Array.Find(moves, move => move.Problem is not null);
@@ -186,7 +185,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     /// <summary>Keeps the queues with <c>x-expires</c> alive at the target, also while a round takes long.</summary>
     private async Task RenewAsync(Func<bool> isOver)
     {
-        for (bool isLast = false; !isLast; await Task.Delay(isLast ? TimeSpan.Zero : RoundInterval))
+        for (bool isLast = false; !isLast; await Task.Delay(isLast ? TimeSpan.Zero : RoundInterval, TimeProvider.System))
         {
             isLast = isOver();
             foreach (QueueMove move in _current)
@@ -198,30 +197,31 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private async Task MoveAsync(CancellationToken stop)
     {
-        long listed = Stopwatch.GetTimestamp();
+        long listed = TimeProvider.System.GetTimestamp();
         long progressed = listed;
         for (int rounds = 0; !stop.IsCancellationRequested;)
         {
             long before = _current.Sum(move => move.Moved);
-            long began = Stopwatch.GetTimestamp();
+            long began = TimeProvider.System.GetTimestamp();
             await ForEachAsync(move => move.PassAsync(options.Follows ? TurnOfQueue : TimeSpan.MaxValue), stop);
             bool hasMoved = _current.Sum(move => move.Moved) > before;
-            progressed = hasMoved ? Stopwatch.GetTimestamp() : progressed;
-            bool mustRetry = _current.Any(move => move.IsInterrupted) && Stopwatch.GetElapsedTime(progressed) < MaxInterruption;
+            progressed = hasMoved ? TimeProvider.System.GetTimestamp() : progressed;
+            bool mustRetry =
+                _current.Any(move => move.IsInterrupted) && TimeProvider.System.GetElapsedTime(progressed) < MaxInterruption;
             if (!options.Follows && !mustRetry && (!hasMoved || ++rounds >= MaxRounds))
             {
                 return;
             }
 
-            if (options.Follows && Stopwatch.GetElapsedTime(listed) >= ListInterval)
+            if (options.Follows && TimeProvider.System.GetElapsedTime(listed) >= ListInterval)
             {
-                await FollowDefinitionsAsync(isDue: Stopwatch.GetElapsedTime(_copiedAt) >= DefinitionsInterval, stop);
-                listed = Stopwatch.GetTimestamp();
+                await FollowDefinitionsAsync(isDue: TimeProvider.System.GetElapsedTime(_copiedAt) >= DefinitionsInterval, stop);
+                listed = TimeProvider.System.GetTimestamp();
             }
 
             // Polling thousands of empty queues must not keep the source busy.
-            TimeSpan pause = hasMoved ? TimeSpan.Zero : RoundInterval + Stopwatch.GetElapsedTime(began);
-            await Task.Delay(pause < ListInterval ? pause : ListInterval, stop)
+            TimeSpan pause = hasMoved ? TimeSpan.Zero : RoundInterval + TimeProvider.System.GetElapsedTime(began);
+            await Task.Delay(pause < ListInterval ? pause : ListInterval, TimeProvider.System, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -234,7 +234,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             ListedQueue[] queues = await ListAsync(hasDetails: false, stop);
             if (isDue || queues.Any(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
             {
-                _copiedAt = Stopwatch.GetTimestamp();
+                _copiedAt = TimeProvider.System.GetTimestamp();
                 ImportReport report = await _definitions.CopyAsync(stop);
                 report.Problems.ToList().ForEach(note => Warn($"new definitions are refused: {note.Line}"));
                 report.Skipped.ToList().ForEach(note => Warn($"left out: {note.Line}"));
@@ -279,7 +279,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         {
             // The exchanges come first, because a message goes from an exchange to a queue.
             left.AddRange(await DelayedInExchangesAsync());
-            await Task.Delay(source.IsRaftMq ? TimeSpan.Zero : StatisticsLag);
+            await Task.Delay(source.IsRaftMq ? TimeSpan.Zero : StatisticsLag, TimeProvider.System);
             foreach (ListedQueue queue in await ListAsync(hasDetails: false, CancellationToken.None))
             {
                 left.AddRange((await LeftInAsync(queue)).Where(each => each.Messages != 0));

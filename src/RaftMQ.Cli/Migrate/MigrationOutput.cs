@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftMQ.Broker;
@@ -37,7 +36,7 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
 
     private readonly Lock _writing = new();
     private (long Moved, long Waiting, string? Problem) _shown;
-    private long _shownAt = Stopwatch.GetTimestamp();
+    private long _shownAt = TimeProvider.System.GetTimestamp();
 
     public void Connected(RemoteBroker source, RemoteBroker target)
     {
@@ -53,7 +52,7 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
 
     public void Progress(long moved, long waiting, string? problem)
     {
-        TimeSpan elapsed = Stopwatch.GetElapsedTime(_shownAt);
+        TimeSpan elapsed = TimeProvider.System.GetElapsedTime(_shownAt);
         if (!isTerminal && (elapsed < PlainInterval || (moved, waiting, problem) == _shown))
         {
             return;
@@ -70,7 +69,7 @@ internal sealed class MigrationOutput(TextWriter output, TextWriter progress, bo
             progress.Write(isTerminal ? EraseLine + line : line + "\n");
         }
 
-        (_shown, _shownAt) = ((moved, waiting, problem), Stopwatch.GetTimestamp());
+        (_shown, _shownAt) = ((moved, waiting, problem), TimeProvider.System.GetTimestamp());
     }
 
     public void EndProgress() => progress.Write(isTerminal ? EraseLine : "");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using RabbitMQ.Client;
 using RaftMQ.Contracts;
@@ -97,7 +96,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     /// <param name="isLast">Whether to renew even if the last renewal is recent.</param>
     public async Task RenewAsync(bool isLast)
     {
-        if (_expiry is not { } expiry || (!isLast && _renewedAt != 0 && Stopwatch.GetElapsedTime(_renewedAt) < expiry / 4))
+        if (_expiry is not { } expiry
+            || (!isLast && _renewedAt != 0 && TimeProvider.System.GetElapsedTime(_renewedAt) < expiry / 4))
         {
             return;
         }
@@ -106,7 +106,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         {
             bool hasMessages = Moved > 0;
             HasVanished |= await context.Target.CountAsync(targetHost, queue.Name) is null && hasMessages;
-            _renewedAt = Stopwatch.GetTimestamp();
+            _renewedAt = TimeProvider.System.GetTimestamp();
         }
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))
         {
@@ -249,7 +249,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     private async Task PumpAsync(SourceQueue source, TargetQueue target, bool mayHaveExclusiveConsumer, TimeSpan maxTime)
     {
-        long began = Stopwatch.GetTimestamp();
+        long began = TimeProvider.System.GetTimestamp();
         long wanted = Ready;
         bool hasMore = false;
 
@@ -258,7 +258,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         for (long taken = 0; target.Refusal is null; taken += hasMore ? 1 : 0)
         {
             bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
-                && Stopwatch.GetElapsedTime(began) < maxTime;
+                && TimeProvider.System.GetElapsedTime(began) < maxTime;
 
             // A message from basic.get comes first. It shows that the count is still right, and how large the messages are.
             bool isWorthIt = maySubscribe && hasMore && wanted - taken >= MinMessagesToSubscribe && _whyKept is null;
@@ -354,7 +354,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     /// <summary>Acknowledges the confirmed messages, and waits for more confirms until a condition holds.</summary>
     private async Task SettleAsync(SourceQueue source, TargetQueue target, Func<bool> isDone)
     {
-        long waitingSince = Stopwatch.GetTimestamp();
+        long waitingSince = TimeProvider.System.GetTimestamp();
         while (true)
         {
             foreach (TakenMessage message in target.TakeConfirmed().ToList())
@@ -372,9 +372,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             bool isStopping = context.Stop.IsCancellationRequested;
             if (await target.WaitAsync(TimeSpan.FromSeconds(1)) || (context.Target.Blocked is not null && !isStopping))
             {
-                waitingSince = Stopwatch.GetTimestamp();
+                waitingSince = TimeProvider.System.GetTimestamp();
             }
-            else if (Stopwatch.GetElapsedTime(waitingSince) > (isStopping ? ConfirmTimeoutAfterStop : ConfirmTimeout))
+            else if (TimeProvider.System.GetElapsedTime(waitingSince) > (isStopping ? ConfirmTimeoutAfterStop : ConfirmTimeout))
             {
                 throw new CommandFailedException(
                     ExitCode.ClusterRefused,

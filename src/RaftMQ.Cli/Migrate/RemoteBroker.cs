@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
@@ -327,7 +326,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     {
         // Thousands of queues share one attempt. A refused login is final, because brokers block a client that repeats it.
         if (link.Failure is { } last
-            && (last.ExitCode == ExitCode.AccessRefused || Stopwatch.GetElapsedTime(link.FailedAt) < ReconnectInterval))
+            && (last.ExitCode == ExitCode.AccessRefused || TimeProvider.System.GetElapsedTime(link.FailedAt) < ReconnectInterval))
         {
             throw new CommandFailedException(last.ExitCode, last.Message);
         }
@@ -357,7 +356,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
             }
         }
 
-        link.FailedAt = Stopwatch.GetTimestamp();
+        link.FailedAt = TimeProvider.System.GetTimestamp();
         throw link.Failure = new CommandFailedException(code, string.Join("; ", failures.Distinct()));
     }
 

@@ -137,7 +137,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
             try
             {
-                await messages.WaitToReadAsync().AsTask().WaitAsync(IdleTime);
+                await messages.WaitToReadAsync().AsTask().WaitAsync(IdleTime, TimeProvider.System);
             }
             catch (TimeoutException) when (subscription.Tag is not null)
             {

@@ -103,7 +103,7 @@ internal sealed class TargetQueue
     /// <exception cref="AlreadyClosedException">The channel is closed.</exception>
     public async Task<bool> WaitAsync(TimeSpan time)
     {
-        using var limit = new CancellationTokenSource(time);
+        using var limit = new CancellationTokenSource(time, TimeProvider.System);
         try
         {
             return await _results.Reader.WaitToReadAsync(limit.Token) ? true

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Broker;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
@@ -64,7 +65,7 @@ internal static class ExchangeCommand
 
             JsonObject all = JsonObject.Create(reply.Json)!;
             all["bindings"] = new JsonArray([.. bindings.Items("bindings").Select(binding => JsonObject.Create(binding))]);
-            call.Print(all, table.Text(isTerminal: !Console.IsOutputRedirected));
+            call.Print(all, table.Text(isTerminal: !CommandConsole.IsOutputRedirected));
         });
     }
 

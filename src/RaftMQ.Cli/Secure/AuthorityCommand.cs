@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Client.Login;
 using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Secure;
@@ -34,7 +35,7 @@ internal static class AuthorityCommand
         }
 
         secrets.WriteAuthority(CertificateAuthority.Create(old.Trusted));
-        Console.Out.WriteLine("""
+        CommandConsole.Out.WriteLine("""
             Each ca.crt now holds the new and the old authority.
 
             1. Copy ca.crt to all nodes and clients. Wait until every node has logged its new certificates.
@@ -56,6 +57,6 @@ internal static class AuthorityCommand
         }
 
         secrets.WriteAuthority(authority with { Trusted = [authority.Signer] });
-        Console.Out.WriteLine("Each ca.crt now holds only the new authority. Copy ca.crt to all nodes and clients.");
+        CommandConsole.Out.WriteLine("Each ca.crt now holds only the new authority. Copy ca.crt to all nodes and clients.");
     }
 }

@@ -33,7 +33,7 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
-        DateTimeOffset now = DateTimeOffset.UtcNow;
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
         X509Certificate2 signer = request.CreateSelfSigned(now - ClockTolerance, now.AddDays(ValidDays));
         return new CertificateAuthority(signer, [signer, .. earlier]);
     }
@@ -101,7 +101,7 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
             request.CertificateExtensions.Add(hosts);
         }
 
-        DateTimeOffset now = DateTimeOffset.UtcNow;
+        DateTimeOffset now = TimeProvider.System.GetUtcNow();
         DateTimeOffset begin = now - ClockTolerance < Signer.NotBefore ? Signer.NotBefore : now - ClockTolerance;
         DateTimeOffset end = now.AddDays(days) > Signer.NotAfter ? Signer.NotAfter : now.AddDays(days);
         using X509Certificate2 signed = request.Create(Signer, begin, end, RandomNumberGenerator.GetBytes(SerialBytes));

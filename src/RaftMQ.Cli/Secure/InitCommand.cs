@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker.Security;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Security;
 
@@ -70,7 +71,7 @@ internal static class InitCommand
             ? $"{path} exists, and its keys are never replaced; add a node with `raftmq secure node`, or use --secrets DIR"
             : nodes.GroupBy(hosts => secrets.NodeFolder(hosts[0])).FirstOrDefault(same => same.Count() > 1) is { } twice
                 ? $"two nodes have the first name {twice.First()[0]}; give each its own, for example node1 node2 node3"
-            : passwordFile is null && Console.IsOutputRedirected
+            : passwordFile is null && CommandConsole.IsOutputRedirected
                 ? "the password of admin is shown only on a terminal, and the output is redirected; use --password-file FILE"
             : Path.Exists(passwordFile) ? $"{passwordFile} exists, and is never replaced; name a new file with --password-file"
             : null;
@@ -154,7 +155,7 @@ internal static class InitCommand
             ["authority"] = authority,
             ["nodes"] = new JsonArray([.. folders.Select(folder => JsonValue.Create(folder))]),
         };
-        Console.Out.WriteLine(isJson ? json.ToJsonString() : $"""
+        CommandConsole.Out.WriteLine(isJson ? json.ToJsonString() : $"""
             The password of the user admin is {(passwordFile is null ? $"shown only now: {password}" : $"in {passwordFile}")}
 
             1. Copy each of these folders to its node: {string.Join(", ", folders)}

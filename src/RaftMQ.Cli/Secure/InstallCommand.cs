@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Secure;
@@ -44,7 +45,7 @@ internal static class InstallCommand
         try
         {
             var installation = new NodeInstallation("/", isSingleFile ? Environment.ProcessPath : null, RunTool);
-            await Console.Out.WriteLineAsync(await installation.InstallAsync(folder, moves));
+            await CommandConsole.Out.WriteLineAsync(await installation.InstallAsync(folder, moves));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or Win32Exception)
         {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Broker.Security;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
@@ -50,7 +51,7 @@ internal static class IssueCommands
         MemberAddresses? added = ClusterFiles.Add(secrets, hosts[0]);
         SecretsFolder.WriteCertificate(folder, certificate, authority);
         ClusterFiles.Update(secrets);
-        Console.Out.WriteLine(
+        CommandConsole.Out.WriteLine(
             $"{folder}: {ValidUntil(certificate)} for {string.Join(", ", CertificateAuthority.HostsOf(certificate))}; "
             + (added is null ? "copy its files to the node, which needs no restart"
                 : $"install it on the new machine, then: raftmq cluster add {added.Id} --client {added.Client} "
@@ -72,14 +73,14 @@ internal static class IssueCommands
         CertificateAuthority authority = ValidAuthorityOf(secrets);
         X509Certificate2 certificate = authority.IssueClient(user, days);
         SecretsFolder.WriteCertificate(secrets.ClientFolder(user), certificate, authority);
-        Console.Out.WriteLine(
+        CommandConsole.Out.WriteLine(
             $"{secrets.ClientFolder(user)}: {ValidUntil(certificate)}; it logs in as the user {user}, who must exist");
     }
 
     private static CertificateAuthority ValidAuthorityOf(SecretsFolder secrets)
     {
         CertificateAuthority authority = secrets.ReadAuthority();
-        return authority.Signer.NotAfter > DateTimeOffset.UtcNow ? authority
+        return authority.Signer.NotAfter > TimeProvider.System.GetUtcNow() ? authority
             : throw new TlsFolderException("the authority has expired; create a new one with `raftmq secure authority add`");
     }
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Client.Login;
 using RaftMQ.Server.Security;
 using RaftMQ.Storage.Files;
 
@@ -58,7 +59,7 @@ internal sealed class SecretsFolder(string path)
             {
                 if (attempt == SilentLockAttempts)
                 {
-                    Console.Error.WriteLine($"raftmq: waiting for another `raftmq secure` that changes {path}");
+                    CommandConsole.Error.WriteLine($"raftmq: waiting for another `raftmq secure` that changes {path}");
                 }
 
                 Thread.Sleep(LockRetryMs);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Security;
 
@@ -85,8 +86,8 @@ internal static class SecureCommand
             string host = HostsOf(arguments.GetRequiredValue(node)) is [var only] ? only
                 : throw new CommandFailedException(ExitCode.Configuration, "name one node, and only by its first name");
             string kept = ClusterFiles.Remove(folder, host);
-            Console.Out.WriteLine($"{host} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
-            Console.Out.WriteLine($"to undo this: mv {kept} {folder.NodeFolder(host)} && raftmq secure node {host}");
+            CommandConsole.Out.WriteLine($"{host} is removed from {folder.Root}; the cluster changes only with raftmq cluster");
+            CommandConsole.Out.WriteLine($"to undo this: mv {kept} {folder.NodeFolder(host)} && raftmq secure node {host}");
         }));
         return command;
     }

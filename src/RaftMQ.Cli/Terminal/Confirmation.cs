@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Terminal;
@@ -11,7 +12,8 @@ namespace RaftMQ.Cli.Terminal;
 internal sealed class Confirmation(TextReader? terminal, TextWriter output)
 {
     public static Confirmation OfProcess() =>
-        new(Console.IsInputRedirected || Console.IsErrorRedirected ? null : Console.In, Console.Error);
+        new(CommandConsole.IsInputRedirected || CommandConsole.IsErrorRedirected ? null : CommandConsole.In,
+            CommandConsole.Error);
 
     /// <summary><c>--yes</c></summary>
     public static Option<bool> Yes() => new("--yes") { Description = "Do not ask. Required if there is no terminal." };

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftMQ.Client.Login;
 using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Cli.Terminal;
@@ -16,6 +17,10 @@ internal sealed class ProgressLine(TextWriter terminal, TimeProvider time) : IDi
 
     private readonly long _begin = time.GetTimestamp();
     private TimeSpan _shown;
+
+    /// <summary>A line on standard error; null if that is not a terminal.</summary>
+    public static ProgressLine? OfTerminal() =>
+        CommandConsole.IsErrorRedirected ? null : new ProgressLine(CommandConsole.Error, TimeProvider.System);
 
     public void Report(RecoveryProgress progress)
     {

@@ -82,7 +82,7 @@ internal sealed class PasswordOptions
 
     private static string ReadPipe()
     {
-        using var reader = new StreamReader(Console.OpenStandardInput());
+        using var reader = new StreamReader(CommandConsole.OpenStandardInput());
         char[] text = new char[2 * MaxCharacters];
         return new string(text, 0, reader.ReadBlock(text)).TrimEnd('\r', '\n');
     }

@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Users;
@@ -44,7 +45,7 @@ internal static class TokenCommand
                     "a token may have been created that nobody has seen; look for it with raftmq token list, revoke it, and "
                     + "repeat the command");
                 TokenResponse token = reply.Value;
-                await Console.Error.WriteLineAsync(
+                await CommandConsole.Error.WriteLineAsync(
                     $"created the token {token.Id} of {call.Get(user)}, valid until {TimeText.Of(token.ExpiresMs)}; it is shown "
                     + "only now:");
                 call.Print(reply, token.Token!);

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using RaftMQ.Cli.Queues;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Users;
@@ -49,14 +50,14 @@ internal static class UserText
         {
             JsonObject json = JsonObject.Create(reply.Json)!;
             json["password"] = generated;
-            Console.Error.WriteLine($"{done}; the password of {user.User} is shown only now:");
+            CommandConsole.Error.WriteLine($"{done}; the password of {user.User} is shown only now:");
             call.Print(json, generated);
         }
 
         // An administrator needs no permissions.
         if (user.Role != "admin" && user.Permissions.All(host => host is { Configure: "", Write: "", Read: "" }))
         {
-            Console.Error.WriteLine(
+            CommandConsole.Error.WriteLine(
                 $"{user.User} may not use any queue; to permit everything in the virtual host /: "
                 + $"raftmq user set {user.User} --all");
         }
@@ -70,7 +71,7 @@ internal static class UserText
     {
         if (generated is not null)
         {
-            Console.Error.WriteLine("this password may be in force, and is shown only now:");
+            CommandConsole.Error.WriteLine("this password may be in force, and is shown only now:");
             call.Print(new JsonObject { ["password"] = generated }, generated);
         }
     }

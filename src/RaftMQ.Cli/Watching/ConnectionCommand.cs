@@ -1,6 +1,7 @@
 using System.CommandLine;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Watching;
@@ -35,12 +36,13 @@ internal static class ConnectionCommand
                 call.Print(reply, table, "no connections");
                 foreach (uint node in reply.Value.Unreachable)
                 {
-                    await Console.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
+                    await CommandConsole.Error.WriteLineAsync($"node {node} does not respond, so its connections are missing");
                 }
 
                 if (reply.Value.Total is > MaxListed and var total)
                 {
-                    await Console.Error.WriteLineAsync($"these are the first of {total:N0}; find the others with --search");
+                    await CommandConsole.Error.WriteLineAsync(
+                        $"these are the first of {total:N0}; find the others with --search");
                 }
             },
             inVirtualHost: false);

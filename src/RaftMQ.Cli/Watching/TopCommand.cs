@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Watching;
@@ -25,18 +26,19 @@ internal static class TopCommand
         var login = new LoginOptions(command);
         command.SetAction(async (arguments, cancellation) =>
         {
-            using var api = new ApiClient(arguments.GetRequiredValue(urls), login.Read(arguments), Console.Error.WriteLine);
+            using var api =
+                new ApiClient(arguments.GetRequiredValue(urls), login.Read(arguments), CommandConsole.Error.WriteLine);
             Overview overview = await api.GetOverviewAsync(cancellation);
-            if (arguments.GetValue(json) || arguments.GetValue(once) || Console.IsOutputRedirected)
+            if (arguments.GetValue(json) || arguments.GetValue(once) || CommandConsole.IsOutputRedirected)
             {
                 overview = await WithRatesAsync(overview, api, cancellation);
-                await Console.Out.WriteLineAsync(arguments.GetValue(json)
+                await CommandConsole.Out.WriteLineAsync(arguments.GetValue(json)
                     ? JsonSerializer.Serialize(overview, OverviewJson.Default.Overview) : OverviewText.Of(overview));
             }
             else
             {
                 using var interruption = new Interruption();
-                await FollowAsync(overview, api, Console.Out, interruption.Token);
+                await FollowAsync(overview, api, CommandConsole.Out, interruption.Token);
             }
         });
         return command;
@@ -52,7 +54,7 @@ internal static class TopCommand
             return first;
         }
 
-        await Task.Delay(Interval, cancellation);
+        await Task.Delay(Interval, TimeProvider.System, cancellation);
         return await api.GetOverviewAsync(cancellation);
     }
 
@@ -66,7 +68,7 @@ internal static class TopCommand
             screen.Show(failure + OverviewText.Of(overview), Console.WindowWidth, Console.WindowHeight);
             try
             {
-                await Task.Delay(Interval, stop);
+                await Task.Delay(Interval, TimeProvider.System, stop);
                 (overview, failure) = (await api.GetOverviewAsync(stop), "");
             }
             catch (CommandFailedException failed) when (failed.ExitCode == ExitCode.ClusterRefused)

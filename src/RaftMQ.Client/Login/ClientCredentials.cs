@@ -27,8 +27,8 @@ internal sealed class ClientCredentials
     /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
     public bool AllowsInsecure { get; init; }
 
-    /// <summary>Whether a refused login gets advice for the command line. Otherwise the caller gets the node's error.</summary>
-    public bool ExplainsRefusedLogin { get; init; } = true;
+    /// <summary>Whether errors get advice for the command line. Otherwise an application is the caller.</summary>
+    public bool IsOfCommand { get; init; } = true;
 
     /// <summary>The connect timeout. It includes the TLS handshake, which takes seconds on a busy machine.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(20);
@@ -76,7 +76,9 @@ internal sealed class ClientCredentials
                 ClientCertificateContext = Certificate,
                 CertificateChainPolicy = NodeTrust.PolicyOf(Authorities),
                 RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                    NodeTrust.Require(certificate as X509Certificate2, chain, errors),
+                    NodeTrust.Require(
+                        certificate as X509Certificate2, chain, errors,
+                        IsOfCommand ? "--ca or RAFTMQ_CA" : nameof(RaftMQClientOptions.CertificateAuthorities)),
             };
         }
 

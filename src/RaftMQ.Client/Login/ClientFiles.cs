@@ -22,7 +22,7 @@ internal static class ClientFiles
         X509Certificate2Collection chain = ReadAll(chainPath, Advice);
         try
         {
-            var own = X509Certificate2.CreateFromPem(chain[0].ExportCertificatePem(), Read(keyPath, Advice));
+            X509Certificate2 own = WithKey(chain[0], Read(keyPath, Advice));
             return SslStreamCertificateContext.Create(own, [.. chain.Skip(1)], offline: true);
         }
         catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)
@@ -39,6 +39,18 @@ internal static class ClientFiles
     /// <summary>Reads the certificates of one or more authorities.</summary>
     /// <exception cref="CommandFailedException">The file cannot be used.</exception>
     public static X509Certificate2Collection ReadAuthorities(string path) => ReadAll(path, "name the file ca.crt of the cluster");
+
+    /// <summary>Joins a certificate and its key in PEM format, in a form that the TLS library of the system can use.</summary>
+    /// <exception cref="CryptographicException">The key belongs to another certificate.</exception>
+    /// <exception cref="ArgumentException">The text has no key.</exception>
+    public static X509Certificate2 WithKey(X509Certificate2 certificate, string key)
+    {
+        // Windows refuses a key that exists only in the memory of the process, and accepts one that was imported.
+        X509Certificate2 paired = X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key);
+        return OperatingSystem.IsWindows() && paired.HasPrivateKey
+            ? X509CertificateLoader.LoadPkcs12(paired.Export(X509ContentType.Pkcs12), password: null)
+            : paired;
+    }
 
     private static X509Certificate2Collection ReadAll(string path, string advice)
     {

@@ -49,7 +49,7 @@ internal static class ClientVariables
     ];
 
     /// <summary>The value of a variable; null if the variable is not set or empty.</summary>
-    public static string? Read(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    public static string? Read(string name) => CommandConsole.Variable(name) is { Length: > 0 } value ? value : null;
 
     /// <summary>Returns the connect timeout. Its maximum is below the 60 seconds of a whole request.</summary>
     /// <exception cref="CommandFailedException">The variable is invalid.</exception>

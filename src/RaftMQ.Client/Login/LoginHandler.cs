@@ -45,7 +45,7 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
             throw new CommandFailedException(ExitCode.Configuration, $"{node} uses TLS; write https://{url.Authority}");
         }
 
-        if (credentials.ExplainsRefusedLogin && await RefusalOfAsync(response, node, cancellationToken) is { } refusal)
+        if (credentials.IsOfCommand && await RefusalOfAsync(response, node, cancellationToken) is { } refusal)
         {
             response.Dispose();
             throw new CommandFailedException(ExitCode.AccessRefused, refusal);

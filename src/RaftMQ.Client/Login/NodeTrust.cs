@@ -27,12 +27,13 @@ internal static class NodeTrust
     /// <exception cref="CommandFailedException">
     /// The certificate is invalid. The method throws, because returning false would lose the reason.
     /// </exception>
-    public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors) =>
+    /// <param name="option">The name of the option for the authorities, for the advice.</param>
+    public static bool Require(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string option) =>
         errors == SslPolicyErrors.None
             ? true
-            : throw new CommandFailedException(ExitCode.AccessRefused, ProblemOf(certificate, chain, errors));
+            : throw new CommandFailedException(ExitCode.AccessRefused, ProblemOf(certificate, chain, errors, option));
 
-    private static string ProblemOf(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private static string ProblemOf(X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, string option)
     {
         if (certificate is null || chain is null)
         {
@@ -52,9 +53,9 @@ internal static class NodeTrust
             X509ChainStatusFlags.NotValidForUsage => "its certificate is not for servers; give the node a node certificate",
             _ when chain.ChainPolicy.TrustMode == X509ChainTrustMode.CustomRootTrust =>
                 "its certificate is not from the given authority; check the address, and name the ca.crt of this cluster "
-                + "with --ca",
-            _ => "its certificate is not from an authority that this machine trusts; name the ca.crt of the cluster with --ca "
-                + "or RAFTMQ_CA",
+                + $"with {option}",
+            _ => "its certificate is not from an authority that this machine trusts; name the ca.crt of the cluster "
+                + $"with {option}",
         };
     }
 

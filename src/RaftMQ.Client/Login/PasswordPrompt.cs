@@ -12,7 +12,7 @@ internal static class PasswordPrompt
     /// <summary>Returns what a person types; null if standard input is not a terminal.</summary>
     public static string? Ask(string question)
     {
-        if (Console.IsInputRedirected)
+        if (CommandConsole.IsInputRedirected)
         {
             return null;
         }

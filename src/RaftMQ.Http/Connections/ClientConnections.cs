@@ -71,7 +71,7 @@ public sealed class ClientConnections(HttpOptions options)
     /// <summary>Responds to the first request of a connection over the limit.</summary>
     public async Task RefuseAsync(ConnectionContext connection)
     {
-        using var timeout = new CancellationTokenSource(HttpLimits.RefusalTimeout);
+        using var timeout = new CancellationTokenSource(HttpLimits.RefusalTimeout, TimeProvider.System);
         using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         try
         {

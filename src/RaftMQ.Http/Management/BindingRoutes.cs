@@ -4,11 +4,11 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/bindings</c>, and the bindings of a queue or an exchange.</summary>
-internal sealed class BindingRoutes(HttpService service)
+internal static class BindingRoutes
 {
     private const string Between = "/bindings/{vhost}/e/{source}/{kind}/{target}";
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/bindings", context => ListAsync(context, _ => true)).Requires(Requirement.User);
         routes.MapRead("/bindings/{vhost}", context => ListAsync(context, _ => true)).Requires(Requirement.SeesVirtualHost);
@@ -57,10 +57,10 @@ internal sealed class BindingRoutes(HttpService service)
             context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
     }
 
-    private async Task PostAsync(HttpContext context)
+    private static async Task PostAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         string key = fields.Text("routing_key") ?? "";
         string target = context.RouteText("target");
         var bind = new Binding(host.Id, ExchangeRoutes.NameOf(context, "source"), Utf8Text.Of(target), Utf8Text.Of(key))
@@ -78,17 +78,17 @@ internal sealed class BindingRoutes(HttpService service)
         ManagementResponse.Done(context, isNew: true);
     }
 
-    private async Task GetAsync(HttpContext context)
+    private static async Task GetAsync(HttpContext context)
     {
         BindingInfo binding = await FindByKeyAsync(context);
 
         // Count this as a large response, because the arguments of a binding may have 100 KB as JSON.
-        await service.Lists.EnterAsync(context);
+        await context.Service().Lists.EnterAsync(context);
         await JsonResponse.SendJsonAsync(
             context, ManagementResponse.Encode(QueueJson.Of(binding, context.RouteText("vhost"))).ToArray());
     }
 
-    private async Task DeleteAsync(HttpContext context)
+    private static async Task DeleteAsync(HttpContext context)
     {
         await context.Session().UnbindAsync(Binding.Of(await FindByKeyAsync(context)));
         ManagementResponse.Done(context);

@@ -6,9 +6,9 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/exchanges</c></summary>
-internal sealed class ExchangeRoutes(HttpService service)
+internal static class ExchangeRoutes
 {
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/exchanges", ListAsync).Requires(Requirement.User);
         routes.MapRead("/exchanges/{vhost}", ListAsync).Requires(Requirement.SeesVirtualHost);
@@ -29,7 +29,7 @@ internal sealed class ExchangeRoutes(HttpService service)
     /// <summary>The default exchange of a virtual host.</summary>
     private static ExchangeInfo Default(uint host) => new(host, default, new ExchangeSettings(ExchangeType.Direct), 0);
 
-    private async Task ListAsync(HttpContext context)
+    private static async Task ListAsync(HttpContext context)
     {
         var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
         uint? only = context.HasHost() ? hosts.Keys.Single() : null;
@@ -45,7 +45,7 @@ internal sealed class ExchangeRoutes(HttpService service)
             exchange => addStatistics(QueueJson.Of(exchange, hosts[exchange.VirtualHost]), exchange));
     }
 
-    private async Task GetAsync(HttpContext context)
+    private static async Task GetAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         Utf8Text name = NameOf(context);
@@ -58,10 +58,10 @@ internal sealed class ExchangeRoutes(HttpService service)
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
-    private async Task PutAsync(HttpContext context)
+    private static async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         ExchangeSettings settings = ExchangeArguments.Read(fields.Text("type") ?? "direct", fields.Table("arguments")) with
         {
             AutoDelete = fields.Flag("auto_delete"),
@@ -71,7 +71,7 @@ internal sealed class ExchangeRoutes(HttpService service)
         ManagementResponse.Done(context, isNew: await context.Session().DeclareExchangeAsync(host.Id, NameOf(context), settings));
     }
 
-    private async Task DeleteAsync(HttpContext context)
+    private static async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         bool ifUnused = context.Request.Query["if-unused"] == "true";

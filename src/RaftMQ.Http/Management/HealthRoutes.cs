@@ -6,7 +6,7 @@ using RaftMQ.Contracts;
 namespace RaftMQ.Http.Management;
 
 /// <summary>RabbitMQ's health checks. A check passes with 200, and fails with 503 and a reason.</summary>
-internal sealed class HealthRoutes(HttpService service)
+internal static class HealthRoutes
 {
     private const string WithoutLeaders = "quorum-queues-without-elected-leaders";
 
@@ -21,12 +21,12 @@ internal sealed class HealthRoutes(HttpService service)
         $"{WithoutLeaders}/vhost/{{vhost}}/pattern/{{pattern}}",
     ];
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/aliveness-test/{vhost}", async context =>
         {
             await context.HostAsync();
-            Respond(context, WhyNotReady());
+            Respond(context, WhyNotReady(context.Service()));
         }).Requires(Requirement.SeesVirtualHost);
 
         Requirement anyUser = Requirement.User with { NeedsNoLeader = true };
@@ -38,12 +38,12 @@ internal sealed class HealthRoutes(HttpService service)
         }
 
         checks.MapRead("/below-node-connection-limit", Check(WhyNoConnections));
-        checks.MapRead("/ready-to-serve-clients", Check(() => WhyNotReady() ?? WhyNoConnections()));
+        checks.MapRead("/ready-to-serve-clients", Check(node => WhyNotReady(node) ?? WhyNoConnections(node)));
         checks.MapRead("/reached-target-cluster-size", Check(
-            () => service.Monitor.ClusterId is null ? "this node waits for the other members to form its cluster" : null));
+            node => node.Monitor.ClusterId is null ? "this node waits for the other members to form its cluster" : null));
         checks.MapRead("/alarms", CheckAlarmsAsync);
         checks.MapRead("/local-alarms", context => RespondToAlarmsAsync(
-            context, service.Monitor.IsDiskFull ? [DiskAlarm(service.Monitor.Node)] : [], "on this node"));
+            context, context.Service().Monitor.IsDiskFull ? [DiskAlarm(context.Service().Monitor.Node)] : [], "on this node"));
         checks.MapRead("/certificate-expiration/{count}/{unit}", CheckCertificatesAsync);
         checks.MapRead("/port-listener/{port}", CheckPortAsync);
         checks.MapRead("/protocol-listener/{protocols}", CheckProtocolsAsync);
@@ -53,9 +53,9 @@ internal sealed class HealthRoutes(HttpService service)
         checks.MapRead("/node-is-mirror-sync-critical", CheckQuorumAsync);
     }
 
-    private static RequestDelegate Check(Func<string?> findFault) => context =>
+    private static RequestDelegate Check(Func<HttpService, string?> findFault) => context =>
     {
-        Respond(context, findFault());
+        Respond(context, findFault(context.Service()));
         return Task.CompletedTask;
     };
 
@@ -89,23 +89,24 @@ internal sealed class HealthRoutes(HttpService service)
         var other => other,
     };
 
-    private string? WhyNotReady() => service.Monitor.WhyNotReady()?.Text;
+    private static string? WhyNotReady(HttpService node) => node.Monitor.WhyNotReady()?.Text;
 
-    private string? WhyNoConnections() => service.Monitor.AmqpConnections >= service.Connections.Options.MaxConnections
-        ? $"this node has reached its limit of {service.Connections.Options.MaxConnections} connections (http.maxConnections)"
-        : null;
+    private static string? WhyNoConnections(HttpService node) =>
+        node.Connections.Options.MaxConnections is var max && node.Monitor.AmqpConnections >= max
+            ? $"this node has reached its limit of {max} connections (http.maxConnections)"
+            : null;
 
     /// <summary>
     /// Do not use this check as a readiness probe: it also fails while a single virtual host has used up its share of a limit.
     /// </summary>
-    private async Task CheckAlarmsAsync(HttpContext context)
+    private static async Task CheckAlarmsAsync(HttpContext context)
     {
         Task<uint[]> fullDisks = context.Session().ListFullDisksAsync();
         IEnumerable<(string, JsonObject)> ofLimits = (await context.Session().GetAlarmsAsync()).Select(alarm => (
             alarm.Text,
             new JsonObject
             {
-                ["node"] = NodeRoutes.NameOf(alarm.Node ?? service.Monitor.Node),
+                ["node"] = NodeRoutes.NameOf(alarm.Node ?? context.Service().Monitor.Node),
                 ["resource"] = alarm.Resource,
                 ["vhost"] = alarm.VirtualHost,
                 ["used"] = alarm.Used,
@@ -115,17 +116,17 @@ internal sealed class HealthRoutes(HttpService service)
     }
 
     /// <summary>Without an alarm, the check still fails on a node that is not ready, because that node may not know.</summary>
-    private Task RespondToAlarmsAsync(HttpContext context, (string Text, JsonObject Json)[] alarms, string where)
+    private static Task RespondToAlarmsAsync(HttpContext context, (string Text, JsonObject Json)[] alarms, string where)
     {
         Respond(
             context,
-            alarms is [] ? WhyNotReady()
+            alarms is [] ? WhyNotReady(context.Service())
                 : $"There are alarms in effect {where}: {string.Join(". ", alarms.Select(alarm => alarm.Text))}",
             alarms is [] ? null : new() { ["alarms"] = new JsonArray([.. alarms.Select(alarm => alarm.Json)]) });
         return Task.CompletedTask;
     }
 
-    private Task CheckCertificatesAsync(HttpContext context)
+    private static Task CheckCertificatesAsync(HttpContext context)
     {
         int unitDays = context.RouteText("unit") switch
         {
@@ -141,28 +142,28 @@ internal sealed class HealthRoutes(HttpService service)
                 Reason.BadValue, "the time is wrong", "write a number, then days, weeks, months or years"));
         }
 
-        bool expires = service.Monitor.CertificateDaysLeft() < count * unitDays;
+        bool expires = context.Service().Monitor.CertificateDaysLeft() < count * unitDays;
         Respond(context, expires ? "a certificate expires within this time" : null);
         return Task.CompletedTask;
     }
 
-    private Task CheckPortAsync(HttpContext context)
+    private static Task CheckPortAsync(HttpContext context)
     {
         if (!ushort.TryParse(context.RouteText("port"), NumberStyles.None, CultureInfo.InvariantCulture, out ushort wanted))
         {
             throw new ProblemException(Problem.Of(Reason.BadValue, "the port is wrong", "write a number up to 65535"));
         }
 
-        int[] open = [.. service.Monitor.OpenPorts().Select(port => port.Port).Distinct()];
+        int[] open = [.. context.Service().Monitor.OpenPorts().Select(port => port.Port).Distinct()];
         Respond(context, open.Contains(wanted) ? null : "No active listener", open.Contains(wanted)
             ? new() { ["port"] = wanted }
             : new() { ["missing"] = wanted, ["ports"] = new JsonArray([.. open.Select(port => (JsonNode)port)]) });
         return Task.CompletedTask;
     }
 
-    private Task CheckProtocolsAsync(HttpContext context)
+    private static Task CheckProtocolsAsync(HttpContext context)
     {
-        string[] open = [.. service.Monitor.OpenPorts().Select(NodeRoutes.ProtocolOf).Distinct()];
+        string[] open = [.. context.Service().Monitor.OpenPorts().Select(NodeRoutes.ProtocolOf).Distinct()];
         string[] missing = [.. context.RouteText("protocols").Split(',').Select(ProtocolOf).Except(open)];
         var details = new JsonObject { ["protocols"] = new JsonArray([.. open.Select(name => (JsonNode)name)]) };
         if (missing.Length > 0)

@@ -11,7 +11,7 @@ namespace RaftMQ.Http.Management;
 /// <c>/api/vhost-limits</c> and <c>/api/user-limits</c>. This class also converts limits to and from the entries of the list
 /// <c>parameters</c> in a definitions file.
 /// </summary>
-internal sealed class LimitRoutes(HttpService service)
+internal static class LimitRoutes
 {
     /// <summary>The value of the field <c>component</c> that marks a parameter as the limits of a virtual host.</summary>
     public const string Component = "vhost-limits";
@@ -24,7 +24,7 @@ internal sealed class LimitRoutes(HttpService service)
 
     private static readonly Resource[] _ofRabbitMq = [Resource.Queues, Resource.Connections];
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/vhost-limits", context => ListHostsAsync(context, Describe)).Requires(Requirement.User);
         routes.MapRead("/vhost-limits/{vhost}", context => ListHostsAsync(context, Describe))
@@ -115,7 +115,7 @@ internal sealed class LimitRoutes(HttpService service)
     }
 
     /// <summary>Lists the limits of users. A user without a role sees only its own limits.</summary>
-    private async Task ListUsersAsync(HttpContext context)
+    private static async Task ListUsersAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
         (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
@@ -126,7 +126,7 @@ internal sealed class LimitRoutes(HttpService service)
         ]));
     }
 
-    private async Task ChangeHostAsync(HttpContext context, bool removes)
+    private static async Task ChangeHostAsync(HttpContext context, bool removes)
     {
         VirtualHostInfo host = await context.HostAsync();
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfVirtualHost, removes);
@@ -134,7 +134,7 @@ internal sealed class LimitRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    private async Task ChangeUserAsync(HttpContext context, bool removes)
+    private static async Task ChangeUserAsync(HttpContext context, bool removes)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
@@ -143,11 +143,11 @@ internal sealed class LimitRoutes(HttpService service)
     }
 
     /// <summary>Reads the change of one limit from a request. As in RabbitMQ, removing an unknown limit succeeds.</summary>
-    private async Task<ResourceLimits> ReadAsync(HttpContext context, IReadOnlyList<ResourceRow> rows, bool removes)
+    private static async Task<ResourceLimits> ReadAsync(HttpContext context, IReadOnlyList<ResourceRow> rows, bool removes)
     {
         string name = context.RouteText("limit");
         return removes && rows.All(row => NameOf(row) != name) ? ResourceLimits.None : ResourceLimits.None.With(
             RowOf(rows, name).Resource,
-            removes ? null : ValueOf(await ManagementFields.ReadAsync(service, context), "value"));
+            removes ? null : ValueOf(await ManagementFields.ReadAsync(context), "value"));
     }
 }

@@ -13,24 +13,24 @@ internal static class ManagementApi
     public static bool Handles(HttpContext context) => context.Request.Path.StartsWithSegments(Prefix);
 
     /// <summary>Maps all requests.</summary>
-    public static void Map(IEndpointRouteBuilder routes, HttpService service)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         RouteGroupBuilder api = routes.MapGroup(Prefix);
-        new NodeRoutes(service).Map(api);
-        new HealthRoutes(service).Map(api);
+        NodeRoutes.Map(api);
+        HealthRoutes.Map(api);
         FeatureRoutes.Map(api);
-        new VirtualHostRoutes(service).Map(api);
-        new UserRoutes(service).Map(api);
-        new LimitRoutes(service).Map(api);
-        new PermissionRoutes(service).Map(api);
-        new QueueRoutes(service).Map(api);
-        new MessageRoutes(service).Map(api);
-        new ExchangeRoutes(service).Map(api);
-        new BindingRoutes(service).Map(api);
-        new PolicyRoutes(service, isOperator: false).Map(api);
-        new PolicyRoutes(service, isOperator: true).Map(api);
+        VirtualHostRoutes.Map(api);
+        UserRoutes.Map(api);
+        LimitRoutes.Map(api);
+        PermissionRoutes.Map(api);
+        QueueRoutes.Map(api);
+        MessageRoutes.Map(api);
+        ExchangeRoutes.Map(api);
+        BindingRoutes.Map(api);
+        new PolicyRoutes(isOperator: false).Map(api);
+        new PolicyRoutes(isOperator: true).Map(api);
         ConnectionRoutes.Map(api);
         Metrics.MetricsEndpoint.MapOfRabbitMq(routes);
-        new DefinitionRoutes(service).Map(api);
+        DefinitionRoutes.Map(api);
     }
 }

@@ -16,8 +16,9 @@ internal readonly struct ManagementFields(JsonElement json)
     private const string Example = "{}";
 
     /// <summary>Reads the object in the body of a request. An empty body has no fields.</summary>
-    public static async Task<ManagementFields> ReadAsync(HttpService service, HttpContext context)
+    public static async Task<ManagementFields> ReadAsync(HttpContext context)
     {
+        HttpService service = context.Service();
         using RequestBody body = await service.Bodies.ReadAsync(context.Request, service.MaxJsonBytes);
         if (body.Bytes.IsEmpty)
         {

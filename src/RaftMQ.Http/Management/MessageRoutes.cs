@@ -13,19 +13,19 @@ using RaftMQ.Queues.Results;
 namespace RaftMQ.Http.Management;
 
 /// <summary>Publishes a message, and gets messages for inspection.</summary>
-internal sealed class MessageRoutes(HttpService service)
+internal static class MessageRoutes
 {
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/exchanges/{vhost}/{exchange}/publish", PublishAsync).Requires(Requirement.UsesVirtualHost);
         routes.MapPost("/queues/{vhost}/{queue}/get", GetAsync).Requires(Requirement.UsesVirtualHost);
     }
 
-    private async Task PublishAsync(HttpContext context)
+    private static async Task PublishAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         Utf8Text exchange = ExchangeRoutes.NameOf(context);
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         MessageProperties properties = MessagePropertiesJson.Read(fields.Object("properties"));
         if (properties.UserId is { } named && context.Caller().Login.User is var user && !context.Caller().MayPublishAs(named))
         {
@@ -48,10 +48,10 @@ internal sealed class MessageRoutes(HttpService service)
         ManagementResponse.Write(context, new JsonObject { ["routed"] = result.Queues > 0 });
     }
 
-    private async Task GetAsync(HttpContext context)
+    private static async Task GetAsync(HttpContext context)
     {
         QueueName name = await context.QueueAsync();
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
 
         // Clients of RabbitMQ 3.6 send the flag requeue instead of an ackmode.
         string implied = fields.OptionalFlag("requeue") == false ? "ack_requeue_false" : "ack_requeue_true";

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftMQ.Broker;
@@ -48,10 +47,10 @@ internal sealed partial class NamePattern
     /// <exception cref="ProblemException">The time for this list is over.</exception>
     public bool Matches(string name)
     {
-        _began ??= Stopwatch.GetTimestamp();
+        _began ??= TimeProvider.System.GetTimestamp();
         try
         {
-            return Stopwatch.GetElapsedTime(_began.Value) < _time ? _regex.IsMatch(name) : throw TooSlow();
+            return TimeProvider.System.GetElapsedTime(_began.Value) < _time ? _regex.IsMatch(name) : throw TooSlow();
         }
         catch (RegexMatchTimeoutException)
         {

@@ -8,7 +8,7 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary>The cluster and its nodes.</summary>
-internal sealed class NodeRoutes(HttpService service)
+internal static class NodeRoutes
 {
     /// <inheritdoc cref="RabbitMqNames.Version"/>
     public const string RabbitMqVersion = RabbitMqNames.Version;
@@ -25,11 +25,11 @@ internal sealed class NodeRoutes(HttpService service)
         _ => port.UsesTls ? "https" : "http",
     };
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/overview", OverviewAsync).Requires(Requirement.User);
         routes.MapRead("/version", context => RespondAsync(context, RabbitMqVersion)).Requires(Requirement.User);
-        routes.MapRead("/cluster-name", context => RespondAsync(context, new JsonObject { ["name"] = ClusterName() }))
+        routes.MapRead("/cluster-name", context => RespondAsync(context, new JsonObject { ["name"] = ClusterName(context) }))
             .Requires(Requirement.User);
         routes.MapPut("/cluster-name", PutClusterNameAsync).Requires(Requirement.Admin);
         RouteGroupBuilder nodes = routes.MapGroup("/nodes").Requires(Requirement.Monitor with { NeedsNoLeader = true });
@@ -45,19 +45,19 @@ internal sealed class NodeRoutes(HttpService service)
         return Task.CompletedTask;
     }
 
-    private string ClusterName() => service.Monitor.ClusterId ?? "";
+    private static string ClusterName(HttpContext context) => context.Service().Monitor.ClusterId ?? "";
 
-    private async Task OverviewAsync(HttpContext context)
+    private static async Task OverviewAsync(HttpContext context)
     {
         var overview = new JsonObject
         {
             ["management_version"] = RabbitMqVersion,
             ["rabbitmq_version"] = RabbitMqVersion,
             ["product_name"] = "RaftMQ",
-            ["product_version"] = service.Version,
+            ["product_version"] = context.Service().Version,
             ["erlang_version"] = "",
-            ["cluster_name"] = ClusterName(),
-            ["node"] = NameOf(service.Monitor.Node),
+            ["cluster_name"] = ClusterName(context),
+            ["node"] = NameOf(context.Service().Monitor.Node),
             ["exchange_types"] = new JsonArray(
             [
                 .. _exchangeTypes.Select(name =>
@@ -74,9 +74,9 @@ internal sealed class NodeRoutes(HttpService service)
     }
 
     /// <summary>Accepts only the name that the cluster has, so that a tool can write back what it has read.</summary>
-    private async Task PutClusterNameAsync(HttpContext context)
+    private static async Task PutClusterNameAsync(HttpContext context)
     {
-        if ((await ManagementFields.ReadAsync(service, context)).Required("name") != ClusterName())
+        if ((await ManagementFields.ReadAsync(context)).Required("name") != ClusterName(context))
         {
             throw new ProblemException(Problem.Of(
                 Reason.BadValue, "the name of a cluster is its id, which cannot change",
@@ -121,7 +121,7 @@ internal sealed class NodeRoutes(HttpService service)
         await ManagementResponse.SendAsync(context, nodes, node => NameOf(node.Node), node => Describe(node, hasAlarm));
     }
 
-    private async Task GetNodeAsync(HttpContext context)
+    private static async Task GetNodeAsync(HttpContext context)
     {
         Task<bool> lacksMemory = LacksMemoryAsync(context);
         RosterNode node = await FindNodeAsync(context);
@@ -142,7 +142,7 @@ internal sealed class NodeRoutes(HttpService service)
     /// Finds the node in the path. Nagios and other tools can only ask for <c>rabbit@HOST</c>, where HOST is by default the first
     /// label of the address that they connect to. So HOST may name this machine, the host of a member, or the id of a member.
     /// </summary>
-    private async Task<RosterNode> FindNodeAsync(HttpContext context)
+    private static async Task<RosterNode> FindNodeAsync(HttpContext context)
     {
         const string Prefix = "rabbit@";
         string name = context.RouteText("node");
@@ -150,7 +150,7 @@ internal sealed class NodeRoutes(HttpService service)
         RosterNode[] found = !name.StartsWith(Prefix, StringComparison.Ordinal)
             ? [.. nodes.Where(node => NameOf(node.Node) == name)]
             : IsHost(context.Request.Host.Host) || IsHost(Environment.MachineName) || IsHost("localhost")
-            ? [.. nodes.Where(node => node.Node == service.Monitor.Node)]
+            ? [.. nodes.Where(node => node.Node == context.Service().Monitor.Node)]
             : [.. nodes.Where(node => IsHost($"{node.Node}") || IsHost(node.Member?.Client) || IsHost(node.Member?.Peer))];
         return found is [var only] ? only : throw ManagementPaths.NotFound($"no node '{name}'; GET /api/nodes lists them");
 

@@ -6,13 +6,13 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/permissions</c> and <c>/api/topic-permissions</c>: what users may do in virtual hosts.</summary>
-internal sealed class PermissionRoutes(HttpService service)
+internal static class PermissionRoutes
 {
     private const string OfOneUser = "/permissions/{vhost}/{user}";
     private const string TopicsOfOneUser = "/topic-permissions/{vhost}/{user}";
     private const string Exchange = "exchange";
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         foreach (string prefix in new[] { "", "/users/{user}", "/vhosts/{vhost}" })
         {
@@ -127,10 +127,10 @@ internal sealed class PermissionRoutes(HttpService service)
     private static async Task<JsonObject[]> RequireTopicsAsync(HttpContext context) =>
         (await FindTopicsAsync(context)).ToArray() is [_, ..] found ? found : throw NoSuchPermission();
 
-    private async Task PutAsync(HttpContext context)
+    private static async Task PutAsync(HttpContext context)
     {
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
-        Permission permission = Read(user, host, await ManagementFields.ReadAsync(service, context));
+        Permission permission = Read(user, host, await ManagementFields.ReadAsync(context));
         ManagementResponse.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
     }
 
@@ -141,10 +141,10 @@ internal sealed class PermissionRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    private async Task PutTopicAsync(HttpContext context)
+    private static async Task PutTopicAsync(HttpContext context)
     {
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         TopicPermission permission = ReadTopic(user, host, fields, InPath(context, Exchange));
         ManagementResponse.Done(context, isNew: await context.Session().SetTopicPermissionAsync(permission));
     }

@@ -9,7 +9,7 @@ using RaftMQ.Queues.Settings;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/policies</c>, or with <paramref name="isOperator"/> <c>/api/operator-policies</c>.</summary>
-internal sealed class PolicyRoutes(HttpService service, bool isOperator)
+internal sealed class PolicyRoutes(bool isOperator)
 {
     /// <summary>
     /// The value of the field <c>component</c> that marks a parameter in a definitions file as an operator policy.
@@ -125,7 +125,7 @@ internal sealed class PolicyRoutes(HttpService service, bool isOperator)
     {
         VirtualHostInfo host = await context.HostAsync();
         string name = context.RouteText("policy");
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         bool isNew = await FindAsync(context, host, name) is null;
         Policy policy = Read(host.Id, name, fields, fields.Table("definition"), isOperator);
         if (Array.Find(IdleKeysOf(policy), key => key.Use == KeyUse.Removed) is { } removed)

@@ -9,11 +9,9 @@ using RaftMQ.Queues.Properties;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/queues</c></summary>
-internal sealed class QueueRoutes(HttpService service)
+internal static class QueueRoutes
 {
-    private readonly string _node = NodeRoutes.NameOf(service.Monitor.Node);
-
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/queues", ListAsync).Requires(Requirement.User);
         routes.MapRead("/queues/detailed", ListAsync).Requires(Requirement.User);
@@ -30,7 +28,7 @@ internal sealed class QueueRoutes(HttpService service)
         ManagementResponse.Done(context);
     }
 
-    private async Task ListAsync(HttpContext context)
+    private static async Task ListAsync(HttpContext context)
     {
         var query = StatisticsQuery.Read(context);
         (IEnumerable<(QueueWithPolicies Item, string Host)> all, HistoryView history) = await context.Session().WithHistoryAsync(
@@ -41,16 +39,17 @@ internal sealed class QueueRoutes(HttpService service)
             all.OrderBy(each => each.Host, StringComparer.Ordinal)
                 .ThenBy(each => $"{each.Item.Queue.Name}", StringComparer.Ordinal),
             each => $"{each.Item.Queue.Name}",
-            each => StatisticsJson.AddQueue(Describe(each.Item, each.Host), each.Item, history, query));
+            each => StatisticsJson.AddQueue(Describe(context, each.Item, each.Host), each.Item, history, query));
     }
 
-    private async Task GetAsync(HttpContext context)
+    private static async Task GetAsync(HttpContext context)
     {
         QueueName name = await context.QueueAsync();
         var query = StatisticsQuery.Read(context);
         (QueueWithPolicies queue, HistoryView history) = await context.Session().WithHistoryAsync(async session =>
             await session.FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
-        JsonObject described = StatisticsJson.AddQueue(Describe(queue, context.RouteText("vhost")), queue, history, query);
+        JsonObject described =
+            StatisticsJson.AddQueue(Describe(context, queue, context.RouteText("vhost")), queue, history, query);
         if (!query.IsDisabled)
         {
             await StatisticsJson.AddQueueDetailsAsync(context, described, queue.Queue);
@@ -59,10 +58,10 @@ internal sealed class QueueRoutes(HttpService service)
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
-    private JsonObject Describe(QueueWithPolicies queue, string host) =>
-        QueueJson.Of(queue.Queue, host, _node, (queue.Policy, queue.OperatorPolicy));
+    private static JsonObject Describe(HttpContext context, QueueWithPolicies queue, string host) =>
+        QueueJson.Of(queue.Queue, host, NodeRoutes.NameOf(context.Service().Monitor.Node), (queue.Policy, queue.OperatorPolicy));
 
-    private async Task PutAsync(HttpContext context)
+    private static async Task PutAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         string name = context.RouteText("queue");
@@ -71,7 +70,7 @@ internal sealed class QueueRoutes(HttpService service)
             throw new ProblemException(Problem.Of(Reason.BadValue, $"queue name '{name}' contains reserved prefix 'amq.*'"));
         }
 
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         FieldTable arguments = fields.Table("arguments");
         ManagementResponse.Done(context, isNew: await context.Session().DeclareQueueAsync(
             host, Utf8Text.Of(name), arguments, fields.Flag("durable"), fields.Flag("auto_delete")));

@@ -11,7 +11,7 @@ namespace RaftMQ.Http.Management;
 /// <summary>
 /// <c>/api/users</c>. RabbitMQ gives a user tags, and RaftMQ gives a user one role. This class maps between them.
 /// </summary>
-internal sealed class UserRoutes(HttpService service)
+internal static class UserRoutes
 {
     /// <summary>The field of an exported user for a hash that RabbitMQ cannot read.</summary>
     private const string OwnHash = "raftmq_password_hash";
@@ -22,7 +22,7 @@ internal sealed class UserRoutes(HttpService service)
     private const string HashField = "password_hash";
     private const string AlgorithmField = "hashing_algorithm";
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/whoami", context =>
         {
@@ -177,11 +177,11 @@ internal sealed class UserRoutes(HttpService service)
         ManagementResponse.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
     }
 
-    private async Task PutAsync(HttpContext context)
+    private static async Task PutAsync(HttpContext context)
     {
         string name = context.RouteText("user");
         List<string> warnings = [];
-        UserChanges changes = Read(name, await ManagementFields.ReadAsync(service, context), warnings.Add);
+        UserChanges changes = Read(name, await ManagementFields.ReadAsync(context), warnings.Add);
         ManagementResponse.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
         warnings.ForEach(warning => ManagementResponse.Warn(context, warning));
     }
@@ -194,9 +194,9 @@ internal sealed class UserRoutes(HttpService service)
     }
 
     /// <summary>Deletes the users of a list. As in RabbitMQ, a name without a user is skipped.</summary>
-    private async Task DeleteManyAsync(HttpContext context)
+    private static async Task DeleteManyAsync(HttpContext context)
     {
-        string[] names = (await ManagementFields.ReadAsync(service, context)).Words("users")
+        string[] names = (await ManagementFields.ReadAsync(context)).Words("users")
             ?? throw ManagementFields.Missing("users");
         BrokerSession session = context.Session();
         await session.KeepAdminRightsAsync();

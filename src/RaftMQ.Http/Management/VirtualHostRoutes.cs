@@ -8,13 +8,13 @@ using RaftMQ.Queues;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/vhosts</c>.</summary>
-internal sealed class VirtualHostRoutes(HttpService service)
+internal static class VirtualHostRoutes
 {
     private const string DefaultQueueType = "default_queue_type";
 
     private static readonly string[] _idleFlags = ["tracing", "protected_from_deletion"];
 
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/vhosts", ListAsync).Requires(Requirement.User);
         routes.MapRead("/vhosts/{vhost}", GetAsync).Requires(Requirement.SeesVirtualHost);
@@ -81,7 +81,7 @@ internal sealed class VirtualHostRoutes(HttpService service)
         [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType),
     };
 
-    private async Task ListAsync(HttpContext context)
+    private static async Task ListAsync(HttpContext context)
     {
         VirtualHostInfo[] hosts = await context.HostsAsync();
         Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, null);
@@ -89,17 +89,17 @@ internal sealed class VirtualHostRoutes(HttpService service)
             context, hosts, host => host.Name.ToString(), host => addStatistics(Describe(host), host.Id));
     }
 
-    private async Task GetAsync(HttpContext context)
+    private static async Task GetAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, host.Id);
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(addStatistics(Describe(host), host.Id)));
     }
 
-    private async Task PutAsync(HttpContext context)
+    private static async Task PutAsync(HttpContext context)
     {
         string name = context.RouteText("vhost");
-        ManagementFields fields = await ManagementFields.ReadAsync(service, context);
+        ManagementFields fields = await ManagementFields.ReadAsync(context);
         VirtualHostChanges changes = Read(name, fields, warning => ManagementResponse.Warn(context, warning));
 
         // As in RabbitMQ, a request without a type resets the type. An import without a type keeps it.
@@ -108,7 +108,7 @@ internal sealed class VirtualHostRoutes(HttpService service)
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
-    private async Task DeleteAsync(HttpContext context)
+    private static async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         if (host.Id == 0)

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http.Metadata;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.OpenApi;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Course;
@@ -21,13 +22,13 @@ internal static class DocumentGenerator
     /// </summary>
     public const int ErrorStatus = StatusCodes.Status500InternalServerError;
 
-    public static async Task<byte[]> GenerateAsync(IServiceProvider application, string version)
+    public static async Task<byte[]> GenerateAsync(string version)
     {
-        IEnumerable<RouteEndpoint> routes = application.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
+        IEnumerable<RouteEndpoint> routes = HttpApi.Routes
             .Where(route => !RouteConventions.PathOf(route).StartsWith(ManagementApi.Prefix, StringComparison.Ordinal));
         IServiceCollection services = new ServiceCollection().AddLogging().AddHttpApi()
             .ConfigureHttpJsonOptions(json => json.SerializerOptions.TypeInfoResolverChain.Add(new DefaultJsonTypeInfoResolver()))
-            .AddSingleton(application.GetRequiredService<IHostEnvironment>())
+            .AddSingleton<IHostEnvironment>(new HostingEnvironment())
             .AddSingleton<EndpointDataSource>(new DefaultEndpointDataSource([.. routes.Select(ForDocument)]));
         services.AddOpenApi(options =>
         {

@@ -7,9 +7,9 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Logs in the client and checks the <see cref="Requirement"/> of the route, before the body is read.</summary>
-internal sealed class AccessMiddleware(HttpService service)
+internal static class AccessMiddleware
 {
-    public async Task HandleAsync(HttpContext context, RequestDelegate next)
+    public static async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
         // Without a route there is no requirement, and the response is 404 or 405.
         if (context.GetEndpoint()?.Metadata.GetMetadata<Requirement>() is not { Role: { } role } requirement)
@@ -19,6 +19,7 @@ internal sealed class AccessMiddleware(HttpService service)
         }
 
         ApiRequest request = ApiRequest.Of(context);
+        HttpService service = request.Service;
         BrokerSession session = request.Session = await service.Access.LogInAsync(ReadCredentials(context, requirement), request);
         bool isAdmin = session.Caller.Role == UserRole.Admin;
         if (!isAdmin)
@@ -69,7 +70,7 @@ internal sealed class AccessMiddleware(HttpService service)
         }
     }
 
-    private Credentials ReadCredentials(HttpContext context, Requirement requirement)
+    private static Credentials ReadCredentials(HttpContext context, Requirement requirement)
     {
         try
         {
@@ -83,7 +84,7 @@ internal sealed class AccessMiddleware(HttpService service)
         catch (ProblemException refused)
         {
             var client = new Credentials(context.Connection.RemoteIpAddress);
-            service.Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
+            context.Service().Access.Audit.RecordRefusal(null, client.Address, refused.Problem);
             throw;
         }
     }

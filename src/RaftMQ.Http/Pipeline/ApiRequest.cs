@@ -73,9 +73,11 @@ internal sealed class ApiRequest : IClientConnection
     }
 }
 
-/// <summary>Gives access to the logged-in client, for handlers that take only an <c>HttpContext</c>.</summary>
+/// <summary>Gives access to the node and to the logged-in client, for handlers that take only an <c>HttpContext</c>.</summary>
 internal static class SessionOfRequest
 {
+    public static HttpService Service(this HttpContext context) => ApiRequest.Of(context).Service;
+
     public static BrokerSession Session(this HttpContext context) =>
         ApiRequest.Of(context).Session ?? throw new InvalidOperationException("the route needs no login, so it has no session");
 

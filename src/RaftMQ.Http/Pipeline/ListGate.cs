@@ -7,7 +7,7 @@ namespace RaftMQ.Http.Pipeline;
 /// Limits the number of large responses in memory. A request over the limit waits and is never refused. Waiting users are served
 /// in turn.
 /// </summary>
-internal sealed class ListGate(HttpOptions options)
+internal sealed class ListGate(HttpOptions options, TimeProvider clock)
 {
     private readonly Turns _places = new(options.MaxLists, (options.MaxLists + 1) / 2);
 
@@ -21,7 +21,7 @@ internal sealed class ListGate(HttpOptions options)
         {
             string user = context.Caller().Login.User;
             await _places.EnterAsync(user, context.RequestAborted);
-            ListPlace.Attach(context, _places, user, options.SlowClientTimeout);
+            ListPlace.Attach(context, _places, user, options.SlowClientTimeout, clock);
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
 using RaftMQ.Broker;
@@ -19,11 +18,12 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
     private readonly Turns _places;
     private readonly string _user;
     private readonly TimeSpan _timeout;
+    private readonly TimeProvider _clock;
     private TimeSpan _waited;
 
-    private ListPlace(HttpContext context, Turns places, string user, TimeSpan timeout)
+    private ListPlace(HttpContext context, Turns places, string user, TimeSpan timeout, TimeProvider clock)
     {
-        (_context, _places, _user, _timeout) = (context, places, user, timeout);
+        (_context, _places, _user, _timeout, _clock) = (context, places, user, timeout, clock);
         _body = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
     }
 
@@ -36,9 +36,9 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
     PipeWriter IHttpResponseBodyFeature.Writer => this;
 
     /// <summary>Attaches a place that the user has just acquired to a request.</summary>
-    public static void Attach(HttpContext context, Turns places, string user, TimeSpan timeout)
+    public static void Attach(HttpContext context, Turns places, string user, TimeSpan timeout, TimeProvider clock)
     {
-        var place = new ListPlace(context, places, user, timeout);
+        var place = new ListPlace(context, places, user, timeout, clock);
         context.Features.Set(place);
         context.Features.Set<IHttpResponseBodyFeature>(place);
     }
@@ -81,11 +81,12 @@ internal sealed class ListPlace : PipeWriter, IHttpResponseBodyFeature
 
     private async ValueTask<FlushResult> WaitForClientAsync(Task<FlushResult> flush)
     {
-        (long began, TimeSpan earlier) = (Stopwatch.GetTimestamp(), _waited);
+        (long began, TimeSpan earlier) = (_clock.GetTimestamp(), _waited);
         while (!flush.IsCompleted)
         {
-            await ((Task)flush).WaitAsync(_timeout / ChecksPerTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            TimeSpan stalled = Stopwatch.GetElapsedTime(began);
+            await ((Task)flush).WaitAsync(_timeout / ChecksPerTimeout, _clock)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            TimeSpan stalled = _clock.GetElapsedTime(began);
             _waited = earlier + stalled;
             if (_waited >= _timeout && _places.WhoWaitsFor(_user) is var (sameUser, otherUser)
                 && (otherUser || (sameUser && stalled >= _timeout)))

@@ -70,7 +70,7 @@ public static class MessageSpans
 
     private static void RecordPublish(in MessageContent content, in PublishTimes times, string? error)
     {
-        (long confirmed, DateTime now) = (Stopwatch.GetTimestamp(), DateTime.UtcNow);
+        (long confirmed, DateTime now) = (TimeProvider.System.GetTimestamp(), TimeProvider.System.GetUtcNow().UtcDateTime);
         ReadOnlyMemory<byte> destination = content.Exchange.IsEmpty ? content.RoutingKey : content.Exchange;
         using Activity? span = Start(
             "publish", "send", ActivityKind.Server, destination, content, _publishes, TimeOf(times.Arrived));
@@ -92,7 +92,7 @@ public static class MessageSpans
             }
         }
 
-        DateTime TimeOf(long timestamp) => now - Stopwatch.GetElapsedTime(timestamp, confirmed);
+        DateTime TimeOf(long timestamp) => now - TimeProvider.System.GetElapsedTime(timestamp, confirmed);
     }
 
     /// <summary>Starts a span as the semantic conventions for messaging describe it.</summary>

@@ -1,6 +1,8 @@
 namespace RaftMQ.Node.Telemetry;
 
-/// <summary>When a publish has passed each stage, as timestamps of <c>Stopwatch</c>; 0 if that is unknown.</summary>
+/// <summary>
+/// When a publish has passed each stage, as timestamps of <see cref="TimeProvider.System"/>; 0 if that is unknown.
+/// </summary>
 internal struct PublishTimes
 {
     /// <summary>When the request arrived at the node; 0 if the request is not measured.</summary>

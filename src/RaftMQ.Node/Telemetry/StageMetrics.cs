@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
 
 namespace RaftMQ.Node.Telemetry;
@@ -51,5 +50,6 @@ internal static class StageMetrics
         }
     }
 
-    private static double Seconds(long begin, long end) => Math.Max(0, end - begin) / (double)Stopwatch.Frequency;
+    private static double Seconds(long begin, long end) =>
+        Math.Max(0, end - begin) / (double)TimeProvider.System.TimestampFrequency;
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Consensus;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica;
@@ -43,7 +42,7 @@ internal sealed class StageTimer
     /// <summary>Returns the initial times for a request that arrives now. Any thread may call this method.</summary>
     public static PublishTimes OnArrived(PendingRequest request) =>
         request is PendingOperation { Request.Kind: OperationKind.Publish or OperationKind.Transaction } && StageMetrics.IsWanted
-            ? new PublishTimes { Arrived = Stopwatch.GetTimestamp() }
+            ? new PublishTimes { Arrived = TimeProvider.System.GetTimestamp() }
             : default;
 
     /// <summary>Records the metrics and spans of a publish. Called on any thread, when that thread picks up the result.</summary>
@@ -51,7 +50,7 @@ internal sealed class StageTimer
     {
         if (times.IsFirstOfBatch)
         {
-            StageMetrics.RecordBatch(times, Stopwatch.GetTimestamp());
+            StageMetrics.RecordBatch(times, TimeProvider.System.GetTimestamp());
         }
 
         if (Signals.Spans.HasListeners())
@@ -61,7 +60,7 @@ internal sealed class StageTimer
     }
 
     /// <summary>Called when a turn of the replica's loop begins. All inputs of the turn count as taken at this time.</summary>
-    public void BeginTurn() => _turnBegan = StageMetrics.IsWanted ? Stopwatch.GetTimestamp() : 0;
+    public void BeginTurn() => _turnBegan = StageMetrics.IsWanted ? TimeProvider.System.GetTimestamp() : 0;
 
     /// <summary>Called before the replica handles an input.</summary>
     public void OnInput(ReplicaInput input)
@@ -77,7 +76,7 @@ internal sealed class StageTimer
     {
         if (_turnBegan != 0 && _core.Log.Last.Index.Value != _appended.Last)
         {
-            _appended.Record(_core.Log.Last.Index.Value, Stopwatch.GetTimestamp());
+            _appended.Record(_core.Log.Last.Index.Value, TimeProvider.System.GetTimestamp());
         }
     }
 
@@ -97,7 +96,7 @@ internal sealed class StageTimer
             _entry = entry;
             _entryTimes = new EntryTimes(
                 _appended.TimeOf(entry), _synced.TimeOf(entry), _replicated.TimeOf(entry), _committed.TimeOf(entry),
-                Stopwatch.GetTimestamp());
+                TimeProvider.System.GetTimestamp());
         }
 
         times.Entry = _entryTimes;

@@ -1,3 +1,4 @@
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
@@ -152,4 +153,14 @@ internal static class MemoryShares
     /// no upper bound, because receive requests are refused when it is used up.
     /// </summary>
     public static long ReceivedBytesOf(long available) => Math.Max(available / 16, MinShareBytes);
+
+    /// <summary>The limits of the AMQP clients of a node.</summary>
+    public static AmqpOptions AmqpOf(NodeOptions node) => new()
+    {
+        NodeName = $"{node.Node}",
+        MaxNodeChannels = Channels,
+        MaxPublishBytes = node.MaxRequestBytes / 2,
+        MaxMemoryBytes = AmqpBytes,
+        ConnectionBytes = BufferBytes,
+    };
 }

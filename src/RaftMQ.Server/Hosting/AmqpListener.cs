@@ -56,7 +56,7 @@ internal sealed class AmqpListener : IAsyncDisposable
     {
         if (_app is not null)
         {
-            using var limit = new CancellationTokenSource(timeout);
+            using var limit = new CancellationTokenSource(timeout, TimeProvider.System);
             Task stopping = _app.StopAsync(limit.Token);
             await _handler!.StopAsync(timeout / 2);
             await stopping;

@@ -77,7 +77,7 @@ internal sealed class ClientListener : IAsyncDisposable
     /// </summary>
     public async Task StopAsync(TimeSpan timeout)
     {
-        using var limit = new CancellationTokenSource(timeout);
+        using var limit = new CancellationTokenSource(timeout, TimeProvider.System);
         await _app.StopAsync(limit.Token);
     }
 

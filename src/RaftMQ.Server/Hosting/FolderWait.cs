@@ -26,7 +26,7 @@ internal static partial class FolderWait
                 isLogged = true;
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));
+            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class HalfClosedConnection : IDuplexPipe
         TimeSpan pause = FirstPause;
         do
         {
-            await Task.Delay(pause, done).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, TimeProvider.System, done).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             pause *= 2;
         }
         while (!done.IsCancellationRequested && _output.TryProbe());

@@ -33,7 +33,7 @@ internal sealed class HttpsPort(ClientConnections connections, ClientTls tls)
 
     private async Task MarkAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        using var timeout = new CancellationTokenSource(2 * HttpLimits.RefusalTimeout);
+        using var timeout = new CancellationTokenSource(2 * HttpLimits.RefusalTimeout, TimeProvider.System);
         using CancellationTokenRegistration end = timeout.Token.Register(() => connection.Abort());
         connection.Features.Set(new OverLimit());
         await _overLimit.ServeAsync(connection, next);

@@ -77,7 +77,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
     private async Task<NodePlan?> AskBrieflyAsync(NodePlan plan, ClusterId mine)
     {
         using ApiClient cluster = ClientOf(plan);
-        using var timeout = new CancellationTokenSource(ResponseTimeout);
+        using var timeout = new CancellationTokenSource(ResponseTimeout, TimeProvider.System);
         try
         {
             return (await TryAskAsync(cluster, report => Rejoin(plan, mine, report), timeout.Token)).Informed;
@@ -161,7 +161,7 @@ internal sealed partial class JoiningNode(Uri url, ILogger logger, StopSignal st
                 LogWaiting(logger, folderState, url, problem);
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));
+            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
         }
 
         return null;

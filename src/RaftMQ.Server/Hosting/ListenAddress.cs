@@ -155,7 +155,7 @@ internal static class ListenAddress
 
         try
         {
-            using var limit = new CancellationTokenSource(ResolveTimeout);
+            using var limit = new CancellationTokenSource(ResolveTimeout, TimeProvider.System);
             return await (lookup ?? Dns.GetHostAddressesAsync)(host, limit.Token);
         }
         catch (Exception failure) when (failure is SocketException or OperationCanceledException or InvalidOperationException)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using RaftMQ.Amqp.Connections;
 using RaftMQ.Broker.Security;
 using RaftMQ.Broker.Status;
 using RaftMQ.Http.Connections;
@@ -86,8 +87,19 @@ internal sealed record NodePlan
     /// <summary>Adds pages for browsers in front of the HTTP API, such as the playground; null for none.</summary>
     public Action<IApplicationBuilder>? UsePages { get; init; }
 
-    /// <summary>Null if the node owns its process.</summary>
-    public IEmbedding? Embedding { get; init; }
+    /// <summary>
+    /// Whether the node takes the samples for its rates by itself. A test of rates takes them when it needs them.
+    /// </summary>
+    public bool SamplesRates { get; init; } = true;
+
+    /// <summary>Changes the limits of AMQP clients, which otherwise follow from the memory.</summary>
+    public Func<AmqpOptions, AmqpOptions> Amqp { get; init; } = options => options;
+
+    /// <summary>Lets a test drop messages between the nodes.</summary>
+    public Func<IPeerNetwork, IPeerNetwork> WrapNetwork { get; init; } = network => network;
+
+    /// <summary>Lets a test watch and disturb the requests of the broker.</summary>
+    public Func<RaftNode, IQueueService> WrapNode { get; init; } = node => node;
 
     /// <summary>Whether an orderly stop deletes the data folder. This is a rule of the assignment.</summary>
     public bool RemoveDataAtStop { get; init; }

@@ -67,7 +67,7 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
         // A follower of raftmq classroom is never ready, because it does not forward requests.
         while (broker.Monitor.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader)
         {
-            await Task.Delay(PollInterval, cancellation);
+            await Task.Delay(PollInterval, TimeProvider.System, cancellation);
         }
 
         LogComplete(logger);
@@ -162,7 +162,8 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
             }
             catch (ProblemException refused) when (IsTemporary(refused.Problem))
             {
-                await Task.Delay(refused.Problem.Reason == Reason.NotReady ? PollInterval : RetryInterval, cancellation);
+                await Task.Delay(
+                    refused.Problem.Reason == Reason.NotReady ? PollInterval : RetryInterval, TimeProvider.System, cancellation);
             }
             catch (ProblemException refused) when (refused.Problem.IsOfAccessCheck)
             {
@@ -172,7 +173,7 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
                     LogWaiting(logger, refused.Problem.Text);
                 }
 
-                await Task.Delay(RetryInterval, cancellation);
+                await Task.Delay(RetryInterval, TimeProvider.System, cancellation);
             }
         }
     }

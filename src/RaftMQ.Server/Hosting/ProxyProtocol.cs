@@ -80,7 +80,7 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
 
     private static async Task<IPEndPoint?> ReadHeaderAsync(PipeReader input)
     {
-        using var timeout = new CancellationTokenSource(HeaderTimeout);
+        using var timeout = new CancellationTokenSource(HeaderTimeout, TimeProvider.System);
         try
         {
             while (true)

@@ -61,7 +61,7 @@ internal sealed partial class SharedPort(
 
         // Do not link this timeout to ConnectionClosed: that token is also cancelled when a client has only closed its sending
         // side.
-        using var limit = new CancellationTokenSource(HttpLimits.SniffTimeout);
+        using var limit = new CancellationTokenSource(HttpLimits.SniffTimeout, TimeProvider.System);
         try
         {
             while (true)

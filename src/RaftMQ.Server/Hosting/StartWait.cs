@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftMQ.Contracts;
 using RaftMQ.Server.Configuration;
 using RaftMQ.Server.Security;
@@ -38,14 +37,14 @@ internal static partial class StartWait
             }
             catch (CommandFailedException failure) when (ReasonToWait(failure) is { } why)
             {
-                if (why != notice || Stopwatch.GetElapsedTime(noticed) >= NoticeInterval)
+                if (why != notice || TimeProvider.System.GetElapsedTime(noticed) >= NoticeInterval)
                 {
-                    (notice, noticed) = (why, Stopwatch.GetTimestamp());
+                    (notice, noticed) = (why, TimeProvider.System.GetTimestamp());
                     LogWaiting(logger, why);
                 }
             }
 
-            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval));
+            await Task.WhenAny(stop.Requested, Task.Delay(RetryInterval, TimeProvider.System));
         }
     }
 

@@ -102,7 +102,7 @@ internal sealed partial class StatusSocket : IDisposable
             }
             catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
             {
-                await Task.Delay(AcceptPause);
+                await Task.Delay(AcceptPause, TimeProvider.System);
             }
         }
     }

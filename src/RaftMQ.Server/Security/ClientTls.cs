@@ -83,7 +83,7 @@ internal sealed partial class ClientTls(NodeCertificates certificates, ILogger l
     {
         try
         {
-            using var timeout = new CancellationTokenSource(HandshakeTimeout);
+            using var timeout = new CancellationTokenSource(HandshakeTimeout, TimeProvider.System);
             ReadResult read = await connection.Transport.Input.ReadAsync(timeout.Token);
             bool hasByte = new SequenceReader<byte>(read.Buffer).TryPeek(out byte first);
             if (!char.IsAsciiLetter((char)first))

@@ -88,7 +88,8 @@ internal sealed class NodeCertificates : IAsyncDisposable
         {
             // Use a delay, not a periodic timer. After a late tick, two polls could follow each other at once, and both could
             // read the same half-copied files.
-            await Task.Delay(PollInterval, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, TimeProvider.System, _stopping.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _node.Poll();
             _public?.Poll();
         }

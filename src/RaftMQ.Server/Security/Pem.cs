@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using RaftMQ.Client.Login;
 
 namespace RaftMQ.Server.Security;
 
@@ -30,7 +31,7 @@ internal static class Pem
     {
         try
         {
-            X509Certificate2 paired = X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), key);
+            X509Certificate2 paired = ClientFiles.WithKey(certificate, key);
             return paired.HasPrivateKey ? paired : null;
         }
         catch (Exception wrong) when (wrong is CryptographicException or ArgumentException)

@@ -6,8 +6,8 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftMQ.Storage.Files;
 
 /// <summary>
-/// System calls that .NET does not offer, or whose errors .NET hides: fdatasync, fsync of a folder, fallocate. On systems other
-/// than Linux, the closest .NET methods are used.
+/// System calls that .NET does not offer, or whose errors .NET hides: fdatasync, fsync of a folder, fallocate. On other
+/// systems, a sync uses .NET, which calls F_FULLFSYNC on macOS and FlushFileBuffers on Windows.
 /// </summary>
 internal static partial class NativeFiles
 {
@@ -21,11 +21,16 @@ internal static partial class NativeFiles
     private const int WouldBlockOnDarwin = 35;
     private const int HResultSharingViolation = unchecked((int)0x80070020);
     private const int HResultDiskFull = unchecked((int)0x80070070);
-    private const int OpenDirectory = 0x10000;
-    private const int OpenDirectoryArm64 = 0x4000;
-    private const int OpenCloseOnExec = 0x80000;
+    private const int OpenCloseOnExecOnLinux = 0x80000;
+    private const int OpenCloseOnExecOnDarwin = 0x1000000;
     private const int AdviceWillNeed = 3;
     private const int AdviceDoNotNeed = 4;
+
+    // The arguments of CreateFileW for a folder that can be flushed.
+    private const uint GenericWrite = 0x40000000;
+    private const uint ShareAll = 7;
+    private const uint OpenExisting = 3;
+    private const uint BackupSemantics = 0x02000000;
 
     /// <summary>Whether another process has locked the file (flock(2): EWOULDBLOCK).</summary>
     public static bool IsLocked(IOException e) => e.HResult is WouldBlockOnLinux or WouldBlockOnDarwin or HResultSharingViolation;
@@ -112,28 +117,29 @@ internal static partial class NativeFiles
     /// <summary>Makes the creation, renaming and deletion of files in a folder durable.</summary>
     public static void SyncFolder(string path)
     {
-        if (!OperatingSystem.IsLinux())
+        if (OperatingSystem.IsWindows())
         {
+            using SafeFileHandle folder = CreateFileW(path, GenericWrite, ShareAll, 0, OpenExisting, BackupSemantics, 0);
+            Check(folder.IsInvalid ? -1 : 0, "open of the folder");
+            RandomAccess.FlushToDisk(folder);
             return;
         }
 
-        int directory = RuntimeInformation.ProcessArchitecture is Architecture.Arm64 or Architecture.Arm
-            ? OpenDirectoryArm64
-            : OpenDirectory;
-        int descriptor = open(path, directory | OpenCloseOnExec);
+        int descriptor = open(path, OperatingSystem.IsLinux() ? OpenCloseOnExecOnLinux : OpenCloseOnExecOnDarwin);
         if (descriptor < 0 && Marshal.GetLastPInvokeError() is (TooManyOpenHere or TooManyOpenOnMachine))
         {
             throw new TooManyOpenFilesException(path);
         }
 
         Check(descriptor < 0 ? -1 : 0, "open of the folder");
-        try
+        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
+        if (OperatingSystem.IsLinux())
         {
             Check(fsync(descriptor), "fsync of the folder");
         }
-        finally
+        else
         {
-            _ = close(descriptor);
+            RandomAccess.FlushToDisk(handle);
         }
     }
 
@@ -186,6 +192,7 @@ internal static partial class NativeFiles
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int open(string path, int flags);
 
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int close(int descriptor);
+    [LibraryImport("kernel32", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
+    private static partial SafeFileHandle CreateFileW(
+        string path, uint access, uint share, nint security, uint disposition, uint flags, nint template);
 }

@@ -233,6 +233,9 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         }
 
         RequireEqual(copy, header, reader, name);
+
+        // Windows does not replace a file that is open.
+        old.Dispose();
         copy.SyncData();
         files.Rename(Copy, name);
         files.SyncFolder();

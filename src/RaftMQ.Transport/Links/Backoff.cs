@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>
@@ -26,12 +24,12 @@ internal sealed class Backoff(PeerTimeouts timeouts)
     /// <summary>Returns the wait after a lost connection.</summary>
     public TimeSpan AfterLoss()
     {
-        if (_lastImmediate != 0 && Stopwatch.GetElapsedTime(_lastImmediate) < ImmediateAtMostEvery)
+        if (_lastImmediate != 0 && timeouts.Clock.GetElapsedTime(_lastImmediate) < ImmediateAtMostEvery)
         {
             return AfterFailure();
         }
 
-        _lastImmediate = Stopwatch.GetTimestamp();
+        _lastImmediate = timeouts.Clock.GetTimestamp();
         return TimeSpan.Zero;
     }
 

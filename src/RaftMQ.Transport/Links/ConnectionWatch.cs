@@ -10,6 +10,8 @@ internal sealed class ConnectionWatch(PeerTimeouts timeouts)
 {
     private readonly ConcurrentDictionary<PeerConnection, byte> _connections = [];
 
+    public TimeProvider Clock => timeouts.Clock;
+
     public int Count => _connections.Count;
 
     public void Add(PeerConnection connection) => _connections.TryAdd(connection, 0);
@@ -28,7 +30,7 @@ internal sealed class ConnectionWatch(PeerTimeouts timeouts)
     public async Task RunAsync(CancellationToken stopping)
     {
         TimeSpan shortest = timeouts.Handshake < timeouts.Stall ? timeouts.Handshake : timeouts.Stall;
-        using var timer = new PeriodicTimer(shortest / 4);
+        using var timer = new PeriodicTimer(shortest / 4, timeouts.Clock);
         try
         {
             while (await timer.WaitForNextTickAsync(stopping).ConfigureAwait(false))

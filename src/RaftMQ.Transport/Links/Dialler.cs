@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Node;
@@ -145,10 +144,10 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
     /// <summary>Logs why an attempt has failed. Each reason is logged once a minute for each address.</summary>
     private void LogFailure(string reason)
     {
-        if (_logged.Count == 0 || Stopwatch.GetElapsedTime(_logIntervalBegan) >= FailureLogInterval)
+        if (_logged.Count == 0 || context.Timeouts.Clock.GetElapsedTime(_logIntervalBegan) >= FailureLogInterval)
         {
             _logged.Clear();
-            _logIntervalBegan = Stopwatch.GetTimestamp();
+            _logIntervalBegan = context.Timeouts.Clock.GetTimestamp();
         }
 
         string remote = PeerConnection.Describe(_address);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -28,7 +27,7 @@ internal sealed class PeerConnection : IDisposable
     private readonly PeerCertificates? _certificates;
     private readonly ConnectionWatch _watch;
     private readonly CancellationTokenSource _closing;
-    private readonly long _opened = Stopwatch.GetTimestamp();
+    private readonly long _opened;
     private long _writeBegan;
     private long _partialFrameSince;
     private volatile bool _isHandshakeDone;
@@ -41,7 +40,7 @@ internal sealed class PeerConnection : IDisposable
         _stream = stream;
         _certificates = certificates;
         Tls = certificates is null ? null : new SslStream(stream, leaveInnerStreamOpen: true);
-        _watch = watch;
+        (_watch, _opened) = (watch, watch.Clock.GetTimestamp());
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         Remote = Describe(remote);
         Receiver = new FrameReceiver(Tls ?? stream, HandshakeMessage.MaxFrameBytes);
@@ -66,7 +65,7 @@ internal sealed class PeerConnection : IDisposable
     /// </summary>
     public bool WasClosedByPeer { get; private set; }
 
-    public TimeSpan Age => Stopwatch.GetElapsedTime(_opened);
+    public TimeSpan Age => _watch.Clock.GetElapsedTime(_opened);
 
     /// <summary>Performs the TLS handshake, if the connection uses TLS.</summary>
     /// <returns>Null on success; otherwise the problem and how to fix it.</returns>
@@ -85,7 +84,7 @@ internal sealed class PeerConnection : IDisposable
     /// <returns>False at the end of the stream.</returns>
     public async ValueTask<bool> FillAsync()
     {
-        Volatile.Write(ref _partialFrameSince, Receiver.HasPartialFrame ? Stopwatch.GetTimestamp() : 0);
+        Volatile.Write(ref _partialFrameSince, Receiver.HasPartialFrame ? _watch.Clock.GetTimestamp() : 0);
         try
         {
             bool more = await Receiver.FillAsync(_closing.Token).ConfigureAwait(false);
@@ -148,7 +147,7 @@ internal sealed class PeerConnection : IDisposable
         while (!bytes.IsEmpty)
         {
             ReadOnlyMemory<byte> slice = bytes[..Math.Min(bytes.Length, MaxWriteBytes)];
-            Volatile.Write(ref _writeBegan, Stopwatch.GetTimestamp());
+            Volatile.Write(ref _writeBegan, _watch.Clock.GetTimestamp());
             await (Tls ?? _stream).WriteAsync(slice, _closing.Token).ConfigureAwait(false);
             bytes = bytes[slice.Length..];
         }
@@ -223,5 +222,5 @@ internal sealed class PeerConnection : IDisposable
         _ => remote?.ToString() ?? UnknownAddress,
     };
 
-    private static bool HasExceeded(long since, TimeSpan limit) => since != 0 && Stopwatch.GetElapsedTime(since) > limit;
+    private bool HasExceeded(long since, TimeSpan limit) => since != 0 && _watch.Clock.GetElapsedTime(since) > limit;
 }

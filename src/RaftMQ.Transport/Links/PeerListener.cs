@@ -60,7 +60,8 @@ internal sealed class PeerListener : IDisposable
             catch (SocketException failure)
             {
                 _logger.AcceptFailed(failure.Message);
-                await Task.Delay(PauseAfterFailure, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(PauseAfterFailure, TimeProvider.System, stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

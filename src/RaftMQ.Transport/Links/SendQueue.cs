@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Threading.Tasks.Sources;
 using RaftMQ.Consensus;
 using RaftMQ.Node;
@@ -39,11 +38,12 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     private const int LargestKeptBytes = (1024 + 64) * 1024;
 
     /// <summary>
-    /// The length of a burst: 50 microseconds, in <c>Stopwatch</c> ticks. After one message was sent on the caller's thread, all
+    /// The length of a burst: 50 microseconds, in <see cref="TimeProvider.System"/> ticks. After one message was sent on the
+    /// caller's thread, all
     /// messages within this time are queued for the writer task. So the many messages of one replica step are sent with one
     /// system call.
     /// </summary>
-    private static readonly long BurstTimestamps = Stopwatch.Frequency / 20_000;
+    private static readonly long BurstTimestamps = TimeProvider.System.TimestampFrequency / 20_000;
 
     private readonly Lock _gate = new();
     private ManualResetValueTaskSourceCore<bool> _wake = new() { RunContinuationsAsynchronously = true };
@@ -204,7 +204,7 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
     /// </summary>
     private bool TrySendNow()
     {
-        long now = Stopwatch.GetTimestamp();
+        long now = TimeProvider.System.GetTimestamp();
         if (sendNow is null || now - _lastImmediateSend < BurstTimestamps)
         {
             return false;

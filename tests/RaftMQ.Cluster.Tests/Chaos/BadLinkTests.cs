@@ -6,7 +6,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// On slow and lossy links that sometimes stall or break, no unnecessary election happens once the cluster has adapted its
 /// election timeout (docs/decisions/0012).
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class BadLinkTests : IDisposable
 {
     private const int Nodes = 3;

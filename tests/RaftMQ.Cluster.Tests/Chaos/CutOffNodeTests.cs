@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// The node of a single active consumer is cut off or paused until another consumer has taken over, while the client still
 /// reaches the node (docs/decisions/0031).
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class CutOffNodeTests
 {
     private const int Nodes = 3;

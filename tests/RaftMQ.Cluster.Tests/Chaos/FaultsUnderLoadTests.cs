@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Chaos;
 /// recover within bounds, and no message may be lost or delivered twice. Each node also has an AMQP consumer of one queue, and
 /// only one of them may be active.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class FaultsUnderLoadTests : IDisposable
 {
     private readonly Plan _plan = ChaosSettings.Plan;

@@ -9,7 +9,6 @@ namespace RaftMQ.Cluster.Tests.Formats;
 /// hosts alike: "snapshot" before the last snapshot of the folder, and "tail" after it. Nothing has expired, because the
 /// recording node had a clock in the year 2090.
 /// </summary>
-[Collection("cluster")]
 public sealed class ReleasedFormatTests : IDisposable
 {
     private readonly ServeCluster _cluster = new(1, timeouts: new { leaderWaitMs = 10_000, requestMs = 15_000 });
@@ -22,7 +21,7 @@ public sealed class ReleasedFormatTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [Theory]
+    [CiTheory]
     [MemberData(nameof(Versions))]
     public async Task A_node_continues_with_the_folder_of_a_release(string version)
     {
@@ -36,11 +35,11 @@ public sealed class ReleasedFormatTests : IDisposable
         (await ReceiveAsync("orders")).ShouldBe("new");
     }
 
-    [Theory]
+    [CiTheory]
     [MemberData(nameof(Versions))]
     public Task The_backup_of_a_release_is_restored(string version) => RestoreAsync(version, "plain.backup");
 
-    [Theory]
+    [CiTheory]
     [MemberData(nameof(Versions))]
     public async Task The_encrypted_backup_of_a_release_is_restored(string version)
     {

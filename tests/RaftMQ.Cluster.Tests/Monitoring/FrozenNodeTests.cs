@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class FrozenNodeTests
 {
     [CiFact]

@@ -3,7 +3,6 @@ using System.Net;
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
 /// <summary>The metrics of single nodes with different settings.</summary>
-[Collection("cluster")]
 public sealed class SingleNodeMetricsTests
 {
     [CiFact]

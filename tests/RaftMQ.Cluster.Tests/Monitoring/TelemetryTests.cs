@@ -7,14 +7,13 @@ using RabbitMQ.Client.Exceptions;
 namespace RaftMQ.Cluster.Tests.Monitoring;
 
 /// <summary>What real nodes tell Prometheus and a collector.</summary>
-[Collection("cluster")]
 public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFixture<MonitoredCluster>
 {
     private const string Publisher = "00f067aa0ba902b7";
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    [Fact]
+    [CiFact]
     public async Task A_trace_leads_from_an_HTTP_publisher_to_an_AMQP_consumer_on_another_node()
     {
         string trace = new('a', 32);
@@ -44,7 +43,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await SpanAsync(trace, "deliver to-amqp")).Parent.ShouldBe(Publisher);
     }
 
-    [Fact]
+    [CiFact]
     public async Task A_trace_leads_from_an_AMQP_publisher_to_an_HTTP_worker_and_to_basic_get()
     {
         string[] traces = [new('b', 32), new('c', 32)];
@@ -66,7 +65,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await SpanAsync(traces[1], "deliver from-amqp")).Attributes["network.protocol.name"].ShouldBe("amqp");
     }
 
-    [Fact]
+    [CiFact]
     public async Task The_collector_gets_the_metrics()
     {
         await PublishOnLeaderAsync("exported");
@@ -79,7 +78,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         }
     }
 
-    [Fact]
+    [CiFact]
     public async Task Refusals_and_failed_logins_are_counted()
     {
         await cluster.SendAsync(3, HttpMethod.Put, "/v1/queues/small", """{"maxMessages":1}""");
@@ -111,7 +110,7 @@ public sealed partial class TelemetryTests(MonitoredCluster cluster) : IClassFix
         (await cluster.ValueAsync(3, "raftmq_logins_failed_total")).ShouldBeInRange(1, logins);
     }
 
-    [Fact]
+    [CiFact]
     public async Task Snapshots_and_changes_of_the_leader_are_counted()
     {
         int leader = await PublishOnLeaderAsync("large", new string('m', 600_000), times: 4);

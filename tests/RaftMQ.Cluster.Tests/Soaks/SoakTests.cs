@@ -7,7 +7,7 @@ namespace RaftMQ.Cluster.Tests.Soaks;
 /// For an hour: an upgrade, certificate renewals and all faults of the chaos test, with TLS and with clients of HTTP and AMQP. No
 /// time limit is checked, except the usual timeouts.
 /// </summary>
-[Collection("cluster")]
+[Collection(QuietMachine.Name)]
 public sealed class SoakTests
 {
     private const int Members = 3;

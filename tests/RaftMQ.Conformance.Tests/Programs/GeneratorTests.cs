@@ -11,7 +11,7 @@ public sealed class GeneratorTests
         Generator.Generate(8).Steps.ShouldNotBe(Generator.Generate(7).Steps);
     }
 
-    [Fact]
+    [CiFact]
     public void Programs_use_every_setting_in_every_place_where_it_is_valid()
     {
         HashSet<string> used =

@@ -7,11 +7,12 @@ namespace RaftMQ.Consensus.Tests.Scenarios;
 /// members and wipe disks. All servers must agree on the committed entries, and each committed entry must be on a majority of the
 /// disks. After the faults end, every server must catch up.
 /// </summary>
+[Sampled]
 public sealed class RandomWalkTests
 {
     private const int Steps = 3_000;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 120)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Effort.Of(120))];
 
     [Theory]
     [MemberData(nameof(Seeds))]

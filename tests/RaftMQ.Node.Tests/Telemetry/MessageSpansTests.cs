@@ -37,21 +37,21 @@ public sealed class MessageSpansTests : IDisposable
     [Fact]
     public async Task A_slow_disk_of_the_follower_shows_in_replicate_and_commit()
     {
-        await using var cluster = new TestCluster(2, options => options with
+        await using var cluster = new NodeCluster(2, options => options with
         {
             Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionTimeoutTicks = 100 } },
         });
         uint leader = await cluster.StartAllAsync();
         (RaftNode follower, SimulatedDisk slow) = (cluster[3 - leader], cluster.Disk(3 - leader));
         await cluster[leader].SubmitAsync(Ask.Declare("jobs"), CancellationToken.None);
-        await TestCluster.EventuallyAsync(() => follower.Status.LastLog == cluster[leader].Status.LastLog);
+        await NodeCluster.EventuallyAsync(() => follower.Status.LastLog == cluster[leader].Status.LastLog);
 
         Task<OperationResult> published;
         lock (slow)
         {
             LogPosition before = follower.Status.LastLog;
             published = cluster[leader].SubmitAsync(QueueRequest.Of(Message(Sampled)), CancellationToken.None).AsTask();
-            SpinWait.SpinUntil(() => follower.Status.LastLog != before, TestCluster.Patience).ShouldBeTrue();
+            SpinWait.SpinUntil(() => follower.Status.LastLog != before, NodeCluster.Patience).ShouldBeTrue();
             SpinWait.SpinUntil(() => published.IsCompleted, Stall + Stall).ShouldBeFalse();
         }
 
@@ -70,7 +70,7 @@ public sealed class MessageSpansTests : IDisposable
     [Fact]
     public async Task Only_sampled_messages_of_a_list_or_a_transaction_get_spans_and_a_refusal_is_an_error()
     {
-        await using var cluster = new TestCluster(1);
+        await using var cluster = new NodeCluster(1);
         RaftNode node = cluster[await cluster.StartAllAsync()];
         await node.SubmitAsync(Ask.Declare("jobs"), CancellationToken.None);
         var list = new RequestList();

@@ -68,7 +68,7 @@ public sealed class ThreadLoadTests
     {
         TimeSpan threshold = ThresholdOfAlert();
         int syncMs = 1;
-        await using var cluster = new TestCluster(1, options => options with { LoadClock = _clock });
+        await using var cluster = new NodeCluster(1, options => options with { Clock = _clock });
         RaftNode node = cluster.Start(1, files: new LockedDisk(cluster.Disk(1)) { BeforeSync = () => Pass(syncMs) });
         IEnumerable<string> Alerts() => node.Threads.Where(each => each.LongestWait > threshold).Select(each => each.Name);
 
@@ -85,8 +85,8 @@ public sealed class ThreadLoadTests
             async () =>
             {
                 Pass(30_000);
-                await WriteAsync(node);
-                return !Alerts().Any();
+                OperationResult written = await node.SubmitAsync(Ask.Declare("orders"), CancellationToken.None);
+                return written.Outcome == RequestOutcome.Replied && !Alerts().Any();
             },
             () => "the alert does not end");
     }

@@ -38,7 +38,7 @@ public sealed class WorkTests
         }
     }
 
-    [Theory]
+    [CiTheory]
     [InlineData("queue")]
     [InlineData("exchange")]
     [InlineData("last queue of an auto-delete exchange")]

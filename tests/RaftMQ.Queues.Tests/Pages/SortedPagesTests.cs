@@ -6,11 +6,12 @@ namespace RaftMQ.Queues.Tests.Pages;
 /// Random changes against a <see cref="SortedDictionary{TKey,TValue}"/>, with captures that are read while the collection
 /// changes.
 /// </summary>
+[Sampled]
 public sealed class SortedPagesTests
 {
     private const int Changes = 4_000;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 60)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Effort.Of(60))];
 
     public static TheoryData<KeyOrder> Orders => [.. Enum.GetValues<KeyOrder>()];
 
@@ -97,7 +98,7 @@ public sealed class SortedPagesTests
         pages.LeafSizes().Average().ShouldBeGreaterThan(24);
     }
 
-    [Theory]
+    [CiTheory]
     [MemberData(nameof(Orders))]
     public void Pages_stay_four_fifths_full_in_any_order_of_inserts_and_removals(KeyOrder order)
     {

@@ -32,6 +32,21 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public void A_snapshot_keeps_that_a_consumer_does_not_acknowledge()
+    {
+        var engine = new TestEngine();
+        uint queue = engine.Declare("a");
+        engine.Do(new Subscribe(Name, Consumer: 1, Session: 1, Prefetch: 5) { AutoAck = true });
+        using EngineSnapshot snapshot = engine.Engine.Capture();
+        QueueEngine restored = QueueEngine.Restore(snapshot.Encode(10_000), snapshot.StateHash);
+
+        Send(restored, new EngineResults(), restored.LastRunOf(1)!.Value.LastBatch + 1, TestEngine.Message("a", "m"));
+
+        DeliveryCounters counted = restored.StatisticsOf(queue)!.Value.Deliveries;
+        (counted.Pushed, counted.PushedAutoAck).ShouldBe((0, 1));
+    }
+
+    [Fact]
     public async Task A_snapshot_is_written_on_another_thread_while_the_engine_goes_on()
     {
         var (engine, results) = FilledEngine();

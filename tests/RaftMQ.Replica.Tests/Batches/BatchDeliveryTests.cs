@@ -5,12 +5,13 @@ namespace RaftMQ.Replica.Tests.Batches;
 /// <summary>
 /// Every request takes effect once and in the order of its node, whatever happens to messages, leaders and processes.
 /// </summary>
+[Sampled]
 public sealed class BatchDeliveryTests
 {
     [Fact]
     public void Every_request_takes_effect_once_and_in_order()
     {
-        for (int seed = 0; seed < 150; seed++)
+        for (int seed = 0; seed < Effort.Of(150); seed++)
         {
             var cluster = new BatchCluster(seed, nodes: 3);
             for (int step = 0; step < 3_000; step++)

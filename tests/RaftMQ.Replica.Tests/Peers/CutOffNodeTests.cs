@@ -9,6 +9,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Peers;
 
 /// <summary>A node stops serving before a leader ends its run (docs/decisions/0031).</summary>
+[Sampled]
 public sealed class CutOffNodeTests
 {
     private const int CutOffMs = 7_000;
@@ -156,7 +157,7 @@ public sealed class CutOffNodeTests
     [InlineData(true, 2_000)]
     public void An_election_cuts_off_none_of_the_other_nodes(bool isIdle, int cutOffMs)
     {
-        for (int ticks = 0; ticks < 100; ticks += 7)
+        for (int ticks = 0; ticks < 100; ticks += Effort.Step(7))
         {
             TestCluster cluster = Started(isIdle: isIdle, cutOffMs: cutOffMs);
             cluster.Pass(ticks);

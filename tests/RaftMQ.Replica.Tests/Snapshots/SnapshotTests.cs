@@ -11,6 +11,7 @@ using RaftMQ.Storage.Snapshots;
 namespace RaftMQ.Replica.Tests.Snapshots;
 
 /// <summary>After a restart, a node continues from its newest complete snapshot (§7).</summary>
+[Sampled]
 public sealed class SnapshotTests
 {
     private const string SnapshotEnding = ".snapshot";
@@ -196,7 +197,7 @@ public sealed class SnapshotTests
     [Fact]
     public void If_a_node_is_killed_while_it_frees_space_the_next_start_continues()
     {
-        for (int steps = 0; steps < 24; steps++)
+        for (int steps = 0; steps < 24; steps += Effort.Step(1))
         {
             TestCluster cluster = WithLargeMessages(seed: 20, nodes: 1);
             TestNode node = cluster[1];

@@ -3,13 +3,13 @@ using RaftMQ.Simulation.Runs;
 namespace RaftMQ.Simulation.Tests.Cluster;
 
 /// <summary>A simulation depends only on its seed.</summary>
+[Sampled]
 public sealed class DeterminismTests
 {
+    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, Effort.Of(4)).Select(seed => (ulong)seed)];
+
     [Theory]
-    [InlineData(1ul)]
-    [InlineData(2ul)]
-    [InlineData(3ul)]
-    [InlineData(4ul)]
+    [MemberData(nameof(Seeds))]
     public void The_same_seed_gives_exactly_the_same_trace(ulong seed)
     {
         (SimulationResult first, string firstText) = Traced(seed);
@@ -21,7 +21,7 @@ public sealed class DeterminismTests
         second.Reached.ShouldBe(first.Reached);
     }
 
-    [Fact]
+    [CiFact]
     public void The_hash_does_not_depend_on_whether_the_trace_is_printed()
     {
         ulong unread = SimulationRunner.Make(new SimulationOptions { Seed = 5, Events = 3_000 }).TraceHash;
@@ -29,7 +29,7 @@ public sealed class DeterminismTests
         Traced(5).Result.TraceHash.ShouldBe(unread);
     }
 
-    [Fact]
+    [CiFact]
     public void Another_seed_gives_another_run()
     {
         ulong[] hashes =
@@ -53,7 +53,7 @@ public sealed class DeterminismTests
         Shape(FaultKind.Crash, FaultKind.Loss).ShouldBe(Shape());
     }
 
-    [Theory]
+    [CiTheory]
     [InlineData(6ul)]
     [InlineData(11ul)]
     [InlineData(12ul)]

@@ -7,6 +7,7 @@ namespace RaftMQ.Simulation.Tests.Cluster;
 /// After a partial failure starts, the reachable majority follows one leader within two election timeouts. After it ends, all
 /// nodes do. Then nothing changes any more. An idle cluster may first need two seconds to wake up (docs/decisions/0029).
 /// </summary>
+[Sampled]
 public sealed class PartialFailureTests
 {
     private const long Second = 1_000_000;
@@ -41,7 +42,8 @@ public sealed class PartialFailureTests
     {
         foreach ((ulong seed, SimulatedCluster cluster)
             in ClustersWithLeader.Of(
-                seeds: 12, plan => plan.InitialNodes is 3 or 5 or 7, conditions: null, comesUpWithin: 15 * Second))
+                seeds: (ulong)Effort.Of(12), plan =>
+                    plan.InitialNodes is 3 or 5 or 7, conditions: null, comesUpWithin: 15 * Second))
         {
             cluster.Run(() => false, 2 * Second);
             SimulatedNode leader = SimulatedCluster.LeaderOf(cluster.Nodes)!;

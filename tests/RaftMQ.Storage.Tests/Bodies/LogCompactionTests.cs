@@ -10,6 +10,7 @@ namespace RaftMQ.Storage.Tests.Bodies;
 /// <summary>
 /// Disk space that the oldest snapshot does not need is freed. Everything that it needs is kept, even after a crash.
 /// </summary>
+[Sampled]
 public sealed class LogCompactionTests
 {
     [Fact]
@@ -142,7 +143,7 @@ public sealed class LogCompactionTests
     {
         int operations = RunRandomOperations(
             new CompactedLog(new SimulatedDisk((ulong)seed), smallSteps) { ReusesFiles = reusesFiles }, (ulong)seed);
-        for (int crashAt = 10; crashAt < operations; crashAt += 3)
+        for (int crashAt = 10; crashAt < operations; crashAt += Effort.Step(3))
         {
             var disk = new SimulatedDisk((ulong)((seed * 100_000) + crashAt));
             var folder = new CompactedLog(disk, smallSteps) { ReusesFiles = reusesFiles };

@@ -12,6 +12,7 @@ namespace RaftMQ.Storage.Tests.Transfer;
 /// <summary>
 /// A snapshot with its bodies is sent to another folder and replaces its content, completely or not at all (§7).
 /// </summary>
+[Sampled]
 public sealed class SnapshotInstallationTests
 {
     private static readonly HardState OldVote = new(new Term(7), new ServerId(new NodeId(2), 22));
@@ -127,7 +128,7 @@ public sealed class SnapshotInstallationTests
     {
         using CompactedLog from = Leader(out _);
         byte[] whole = [.. Pieces(from, 1_000).SelectMany(piece => piece)];
-        for (int at = 0; at < whole.Length; at += 97)
+        for (int at = 0; at < whole.Length; at += Effort.Step(97))
         {
             byte[] damaged = [.. whole];
             damaged[at] ^= 0x10;

@@ -7,6 +7,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Wal;
 
 /// <summary>Compares the log with a list in memory after random operations.</summary>
+[Sampled]
 public sealed class RandomHistoryTests
 {
     [Fact]
@@ -26,7 +27,7 @@ public sealed class RandomHistoryTests
     [InlineData(true)]
     public void The_log_always_contains_the_same_entries_as_the_list(bool inSmallSteps)
     {
-        for (ulong seed = 1; seed <= 300; seed++)
+        for (ulong seed = 1; seed <= (ulong)Effort.Of(300); seed++)
         {
             var random = new RandomSource(seed);
             var log = new TestLog(new SimulatedDisk(seed), inSmallSteps ? TestLog.SmallSteps : null);
@@ -100,7 +101,7 @@ public sealed class RandomHistoryTests
     {
         int space = TestLog.SegmentBytes - (4 * Page.Bytes) - bytesBeforeEnd;
         int left = Enumerable.Range(0, space).Last(payloadBytes => RecordHeader.RecordBytesOf(payloadBytes) <= space);
-        for (int size = left - 160; size <= left + 160; size++)
+        for (int size = left - 160; size <= left + 160; size += Effort.Step(1))
         {
             var log = new TestLog(
                 new SimulatedDisk(1),

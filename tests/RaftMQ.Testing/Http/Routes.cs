@@ -1,12 +1,8 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Broker;
 using RaftMQ.Http;
-using RaftMQ.Http.Connections;
 using RaftMQ.Http.Pipeline;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Testing.Http;
 
@@ -14,20 +10,19 @@ namespace RaftMQ.Testing.Http;
 internal static class Routes
 {
     /// <summary>Methods and paths, without <c>HEAD</c> and <c>OPTIONS</c>, which follow from the others.</summary>
-    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find((routes, _) => HttpApi.Map(routes));
+    public static IReadOnlyList<(string Method, string Path)> All { get; } = Find(HttpApi.Map);
 
     /// <summary>The methods and paths of the management API.</summary>
     public static IReadOnlyList<(string Method, string Path)> Management { get; } =
         Find(RaftMQ.Http.Management.ManagementApi.Map);
 
-    private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder, HttpService> map)
+    private static (string Method, string Path)[] Find(Action<IEndpointRouteBuilder> map)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddHttpApi();
         builder.WebHost.UseKestrelCore();
         IEndpointRouteBuilder routes = builder.Build();
-        var broker = new MessageBroker(new FakeNode(new EngineLimits()), new(), NullLogger.Instance);
-        map(routes, new HttpService(broker, new ClientConnections(new HttpOptions())));
+        map(routes);
         return
         [
             .. routes.DataSources.SelectMany(source => source.Endpoints).OfType<RouteEndpoint>()

@@ -1,9 +1,6 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
@@ -11,20 +8,21 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Testing.Http;
 
-/// <summary>The HTTP API of a fake node that has the user admin and no guest.</summary>
-internal sealed class SecuredService : IAsyncDisposable, ILogger
+/// <summary>The HTTP API of a node that has the user admin and no guest.</summary>
+internal sealed class SecuredService : IAsyncDisposable
 {
     /// <summary>The password of all users.</summary>
     public const string Password = "correct horse";
 
     public Service Http { get; private set; } = null!;
 
-    public MessageBroker Access { get; private set; } = null!;
+    public MessageBroker Access => Http.Broker;
 
-    public FakeTimeProvider Clock { get; } = new(DateTimeOffset.UtcNow);
+    /// <summary>The clock of tokens and logins. It stands still until a test advances it.</summary>
+    public TestClock Clock => Http.Cluster.Clock;
 
     /// <summary>The lines of the audit log.</summary>
-    public ConcurrentQueue<string> Audit { get; } = [];
+    public IReadOnlyList<string> Audit => [.. Http.Cluster.Audit.Lines.Select(line => line.Split(": ", 2)[1])];
 
     /// <summary>Starts the service. Requests log in as admin.</summary>
     public static async Task<SecuredService> StartAsync(
@@ -36,13 +34,11 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
             AdminPasswordHash = PasswordHash.Of(Password, iterations: 1),
             PasswordIterations = 1,
         };
-        var secured = new SecuredService();
-        secured.Http = await Service.StartAsync(new EngineLimits(), http, (node, configuration) =>
-            secured.Access = new MessageBroker(node, configure?.Invoke(options) ?? options, secured, secured.Clock)
-            {
-                Configuration = configuration,
-            });
-        secured.Http.Node.Status = secured.Http.Node.Status with { IsCaughtUp = true };
+        var secured = new SecuredService
+        {
+            Http = await Service.StartAsync(new EngineLimits(), http, configure?.Invoke(options) ?? options),
+        };
+        secured.Clock.Freeze();
         secured.As("admin");
         return secured;
     }
@@ -92,14 +88,6 @@ internal sealed class SecuredService : IAsyncDisposable, ILogger
     }
 
     public ValueTask DisposeAsync() => Http.DisposeAsync();
-
-    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
-
-    bool ILogger.IsEnabled(LogLevel logLevel) => true;
-
-    void ILogger.Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        Audit.Enqueue(formatter(state, exception));
 }
 
 /// <summary>The connection of a test that logs in without a protocol.</summary>

@@ -1,36 +1,30 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
-using RaftMQ.Node;
 using RaftMQ.Queues;
-using RaftMQ.Replica;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing.InProcess;
 using RaftMQ.Testing.Requests;
 
 namespace RaftMQ.Testing.Http;
 
-/// <summary>The course API on a real port of this machine, with a fake node behind it.</summary>
-internal sealed class Service : IAsyncDisposable
+/// <summary>The HTTP API of one node of a <see cref="TestCluster"/>, with a client for it.</summary>
+internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDisposable
 {
-    private readonly ClientListener _listener;
-    private readonly HttpClient _client;
-    private readonly IDisposable _metrics;
+    private readonly HttpClient _client =
+        new(new SocketsHttpHandler { AllowAutoRedirect = false })
+        {
+            BaseAddress = cluster.Urls[node - 1],
+            Timeout = TestCluster.Patience,
+        };
 
-    private Service(FakeNode node, ClientConnections connections, ClientListener listener, IDisposable metrics)
-    {
-        _metrics = metrics;
-        Node = node;
-        Connections = connections;
-        _listener = listener;
-        _client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { BaseAddress = listener.Address };
-    }
+    public const long MemoryBudgetBytes = 700_000_000;
 
     public static readonly EngineLimits SmallLimits = new()
     {
@@ -40,41 +34,57 @@ internal sealed class Service : IAsyncDisposable
         MaxBytes = 100_000,
     };
 
-    public FakeNode Node { get; }
+    public TestCluster Cluster => cluster;
 
-    public required HttpService Api { get; init; }
+    public FaultyNode Node => cluster.NodeOf(node);
+
+    public HttpService Api => cluster.HostOf(node).Http;
 
     public MessageBroker Broker => Api.Access;
 
-    public ClientConnections Connections { get; }
+    public ClientConnections Connections => Api.Connections;
 
-    public IPEndPoint Address => new(IPAddress.Loopback, _listener.Address.Port);
+    public IPEndPoint Address => new(IPAddress.Loopback, _client.BaseAddress!.Port);
 
-    public static Task<Service> StartAsync(EngineLimits? limits = null, HttpOptions? http = null) =>
-        StartAsync(limits, http, CreateBroker);
-
-    public static MessageBroker CreateBroker(FakeNode node, NodeOptions options) =>
-        new(node, new AccessOptions(), NullLogger.Instance) { Configuration = options };
-
+    /// <summary>Starts a cluster of one node. Its log time stands still, except for <see cref="SkipTimeAsync"/>.</summary>
+    /// <param name="limits">Null for <see cref="SmallLimits"/>.</param>
     public static async Task<Service> StartAsync(
-        EngineLimits? limits, HttpOptions? http, Func<FakeNode, NodeOptions, MessageBroker> broker, uint id = 1)
+        EngineLimits? limits = null, HttpOptions? http = null, AccessOptions? access = null)
     {
-        limits ??= SmallLimits;
-        var node = new FakeNode(limits);
-        var options = new NodeOptions
-        {
-            Node = new(id),
-            Members = [],
-            Replica = ReplicaOptions.Default with { Limits = limits, MemoryBudgetBytes = 7_000_000 },
-        };
-        var connections = new ClientConnections(http ?? new HttpOptions());
-        var api = new HttpService(broker(node, options), connections);
-        ClientListener listener = await ClientListener.StartAsync(
-            [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
-            connections, app => HttpApi.Use(app, api, NullLogger.Instance),
-            NullLoggerFactory.Instance);
-        return new Service(node, connections, listener, api.Access.StartMetrics(withRabbitMqNames: true)) { Api = api };
+        TestCluster cluster = await StartClusterAsync(1, limits ?? SmallLimits, http, access);
+        cluster.FreezeLogTime();
+        return new Service(cluster);
     }
+
+    /// <summary>Starts nodes with a long election timeout. So node 1 stays the leader, even on a busy machine.</summary>
+    public static async Task<TestCluster> StartClusterAsync(
+        int nodes, EngineLimits limits, HttpOptions? http = null, AccessOptions? access = null)
+    {
+        TestCluster cluster = await TestCluster.StartWithAsync(nodes, plan => plan with
+        {
+            Node = plan.Node with
+            {
+                Replica = plan.Node.Replica with
+                {
+                    Limits = limits,
+                    MemoryBudgetBytes = Math.Min(limits.MaxMemoryBytes, MemoryBudgetBytes),
+                    Raft = plan.Node.Replica.Raft with { ElectionTimeoutTicks = plan.Node.Replica.Raft.TicksOf(3_000) },
+                },
+            },
+            Http = http ?? new HttpOptions(),
+            Access = access ?? plan.Access,
+            MetricsEnabled = true,
+            RabbitMqMetrics = true,
+        });
+
+        // A node opens its run with its first request, and the leader sets the memory limit. Both write entries of their own.
+        await TestCluster.EventuallyAsync(() => cluster.QueuesOf(1).Status.Limits?.MaxMemoryBytes <= MemoryBudgetBytes);
+        await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPrefetch(1, 1)), default);
+        return cluster;
+    }
+
+    /// <inheritdoc cref="TestCluster.SkipTimeAsync"/>
+    public Task SkipTimeAsync(long milliseconds) => cluster.SkipTimeAsync(milliseconds);
 
     /// <summary>Logs in with each request from now on, for example with "guest:guest".</summary>
     public string Login
@@ -143,9 +153,7 @@ internal sealed class Service : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _client.Dispose();
-        _metrics.Dispose();
-        await _listener.StopAsync(TimeSpan.FromSeconds(1));
-        await _listener.DisposeAsync();
+        await cluster.DisposeAsync();
     }
 
     private static Dictionary<string, string> Headers(HttpResponseMessage response) =>

@@ -1,109 +1,238 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+using RabbitMQ.Client;
+using RaftMQ.Amqp.Connections;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
 using RaftMQ.Consensus;
+using RaftMQ.Embedded;
 using RaftMQ.Node;
-using RaftMQ.Replica;
-using RaftMQ.Simulation.Disk;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Peers;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Server.Hosting;
+using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Testing.InProcess;
 
-/// <summary>Nodes with real threads, simulated disks and links within the process.</summary>
-public sealed class TestCluster : IAsyncDisposable
+/// <summary>An <see cref="EmbeddedBroker"/> whose inner parts a test can watch and disturb. Node 1 leads at the start.</summary>
+public sealed class TestCluster : IAsyncDisposable, ILoggerFactory
 {
-    private readonly ConcurrentDictionary<NodeId, LoopNetwork> _links = [];
-    private readonly Dictionary<uint, (RaftNode Node, LoopNetwork Network)> _running = [];
-    private readonly Dictionary<uint, SimulatedDisk> _disks = [];
-    private readonly Member[] _members;
+    private readonly ConcurrentDictionary<uint, FaultyNode> _nodes = [];
+    private readonly ConcurrentDictionary<uint, Func<PeerMessage, bool>?> _losses = [];
+    private ITimer? _nudges;
 
-    private readonly Func<NodeOptions, NodeOptions>? _configure;
-
-    public TestCluster(int nodes, Func<NodeOptions, NodeOptions>? configure = null)
+    private TestCluster()
     {
-        _configure = configure;
-        _members =
-        [
-            .. Enumerable.Range(1, nodes).Select(id => new Member(new NodeId((uint)id), 0, $"peer{id}:1", $"client{id}:1")),
-        ];
     }
 
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(30);
 
-    public RaftNode this[uint id] => _running[id].Node;
+    public EmbeddedBroker Embedded { get; private set; } = null!;
 
-    public LoopNetwork NetworkOf(uint id) => _running[id].Network;
+    /// <summary>The clock of heartbeats, timeouts, tokens and rates. It has no effect on Raft or on messages.</summary>
+    public TestClock Clock { get; } = new();
 
-    public IEnumerable<uint> Ids => _members.Select(member => member.Node.Value);
+    /// <summary>The clock of Raft and of log time.</summary>
+    public TestClock NodeClock { get; } = new();
 
-    public SimulatedDisk Disk(uint id)
-    {
-        if (!_disks.TryGetValue(id, out SimulatedDisk? disk))
+    /// <summary>The log of AMQP on all nodes, and all other errors.</summary>
+    public RecordedLog Logs { get; } = new();
+
+    public RecordedLog Audit { get; } = new();
+
+    /// <summary>Runs around each HTTP request, to disturb it.</summary>
+    public Func<HttpContext, RequestDelegate, Task> Intercept { get; set; } = (context, next) => next(context);
+
+    public IEnumerable<uint> Nodes => Embedded.Nodes.Select(node => (uint)node.Id);
+
+    /// <summary>The HTTP addresses of all nodes.</summary>
+    public Uri[] Urls => [.. Embedded.Nodes.Select(node => node.HttpUri)];
+
+    /// <summary>The node that leads, if any.</summary>
+    public uint? Leader => Embedded.Nodes.Where(node => node.Status?.Role == Role.Leader).Select(node => (uint?)node.Id)
+        .FirstOrDefault();
+
+    /// <summary>Records and disturbs the requests of the last node.</summary>
+    public FaultyNode Node => NodeOf((uint)Embedded.Nodes.Count);
+
+    /// <summary>The AMQP connections of the first node.</summary>
+    public ClientDirectory Clients => BrokerOf(1).Clients;
+
+    /// <summary>The counted memory of the connections of the first node, in bytes.</summary>
+    public long MemoryBytes => HostOf(1).Amqp.MemoryBytes;
+
+    /// <summary>The memory of the paused publishes of the first node, in bytes.</summary>
+    public long PausedBytes => HostOf(1).Amqp.PausedBytes;
+
+    public static Task<TestCluster> StartAsync(
+        int nodes = 1, Func<NodeOptions, NodeOptions>? configure = null, Func<AmqpOptions, AmqpOptions>? limits = null,
+        AccessOptions? access = null) => StartWithAsync(nodes, plan => plan with
         {
-            _disks.Add(id, disk = new SimulatedDisk(id));
-        }
+            Node = configure?.Invoke(plan.Node) ?? plan.Node,
+            Amqp = limits ?? plan.Amqp,
+            Access = access ?? plan.Access,
+        });
 
-        return disk;
-    }
-
-    public RaftNode Start(uint id, uint? nodeId = null, bool automaticRepair = true, ClusterVersions? believed = null,
-        IFileSystem? files = null)
+    /// <summary>Starts a node whose AMQP clients begin with a PROXY header, so that they can claim any address.</summary>
+    public static Task<TestCluster> StartBehindBalancerAsync() => StartWithAsync(1, plan => plan with
     {
-        var network = new LoopNetwork(_links) { Believed = believed };
-        var options = new NodeOptions
-        {
-            Node = new NodeId(nodeId ?? id),
-            Members = _members,
-            Wal = new WalOptions { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 64 * 1024 },
-            AutomaticRepair = automaticRepair,
-            Replica = ReplicaOptions.Default with { LeaderWaitMilliseconds = 20_000, RequestTimeoutMilliseconds = 20_000 },
-        };
-        IFileSystem folder = files ?? new LockedDisk(Disk(id));
-        var node = new RaftNode(_configure?.Invoke(options) ?? options, network, NullLogger.Instance, _ => { });
-        node.Start(folder);
-        _running[id] = (node, network);
-        return node;
-    }
-
-    public async Task<uint> StartAllAsync()
-    {
-        foreach (uint id in Ids)
-        {
-            Start(id);
-        }
-
-        await EventuallyAsync(() =>
-            Leader is not null && _running.Values.All(running => running.Node.Status.Phase == NodePhase.Member));
-        return Leader!.Value;
-    }
-
-    public uint? Leader => _running.Where(running => running.Value.Node.Status.Role == Role.Leader)
-        .Select(running => (uint?)running.Key).FirstOrDefault();
-
-    public async Task StopAsync(uint id, bool handOver)
-    {
-        (RaftNode node, LoopNetwork network) = _running[id];
-        await node.StopAsync(handOver);
-        _running.Remove(id);
-        await network.DisposeAsync();
-    }
+        Balancers = plan.Balancers.Add(Server.Configuration.Protocol.Amqp, [System.Net.IPNetwork.Parse("127.0.0.1/32")]),
+    });
 
     /// <summary>Waits until a condition is true.</summary>
-    public static async Task EventuallyAsync(Func<bool> condition)
+    public static Task EventuallyAsync(Func<bool> condition) =>
+        Eventually.TrueAsync(condition, () => "the condition has not become true", Patience);
+
+    public FaultyNode NodeOf(uint node) => _nodes[node];
+
+    /// <summary>A node without the faults of <see cref="NodeOf"/>.</summary>
+    public IQueueService QueuesOf(uint node) => HostOf(node).Node;
+
+    public MessageBroker BrokerOf(uint node) => HostOf(node).Broker;
+
+    public int PortOf(uint node) => Embedded.Nodes[(int)node - 1].AmqpUri.Port;
+
+    /// <summary>Connects the stock client.</summary>
+    public Task<IConnection> ConnectAsync(uint node = 1, string virtualHost = "/") => new ConnectionFactory
     {
-        using var deadline = new CancellationTokenSource(Patience);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!condition())
-        {
-            await timer.WaitForNextTickAsync(deadline.Token);
-        }
+        VirtualHost = virtualHost,
+        HostName = "127.0.0.1",
+        Port = PortOf(node),
+        AutomaticRecoveryEnabled = false,
+    }.CreateConnectionAsync();
+
+    /// <summary>Drains the AMQP connections of a node.</summary>
+    public Task StopListeningAsync(uint node, TimeSpan time) => HostOf(node).Amqp.StopAsync(time);
+
+    /// <inheritdoc cref="EmbeddedNode.KillAsync"/>
+    public Task KillAsync(uint node) => Embedded.Nodes[(int)node - 1].KillAsync();
+
+    /// <summary>Moves log time forward by exactly this much, and waits until everything that is due has happened.</summary>
+    /// <remarks>Use it after <see cref="FreezeLogTime"/>. Otherwise use <see cref="EmbeddedBroker.AdvanceTimeAsync"/>.</remarks>
+    public async Task SkipTimeAsync(long milliseconds) =>
+        await Embedded.SkipToAsync(
+            (await QueuesOf(1).ReadAsync(state => state.LastTimeMs, default)).Value + milliseconds, default);
+
+    /// <summary>Reports a running follower as dead to the other nodes, until its run ends.</summary>
+    public async Task EndRunOfAsync(uint follower)
+    {
+        IQueueService leader = QueuesOf(Leader!.Value);
+        List<IPeerEvents> others = [.. Nodes.Where(id => id != follower).Select(id => HostOf(id).Node)];
+        NodeStatus status = QueuesOf(follower).Status;
+        uint? LiveRun() => leader.ReadAsync(state => state.LastRunOf(follower), default).AsTask().Result.Value
+            is { HasEnded: false } run ? run.Id : null;
+        uint? before = LiveRun();
+        others.ForEach(links => links.OnLinkDown(status.Identity.Server));
+        others.ForEach(links => links.OnProcessEnded(status.Identity.Server));
+        await EventuallyAsync(() => LiveRun() != before);
+        others.ForEach(links => links.OnLinkUp(status.Identity.Server, status.Understands));
     }
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Selects the outgoing peer messages that a node drops; null for none.</summary>
+    public void Lose(uint node, Func<PeerMessage, bool>? lost) => _losses[node] = lost;
+
+    public async Task CreateHostAsync(string name)
     {
-        foreach (uint id in _running.Keys.ToArray())
+        QueueRequest create = QueueRequest.Of(new CreateVirtualHost(Utf8Text.Of(name)));
+        (await QueuesOf(1).SubmitAsync(create, default)).Outcome.ShouldBe(RequestOutcome.Replied);
+    }
+
+    /// <summary>
+    /// Stops <see cref="NodeClock"/>, and so log time. Only for a single node: followers need the ticks of a leader.
+    /// </summary>
+    public void FreezeLogTime()
+    {
+        NodeClock.Freeze();
+
+        // Work that takes several entries continues with each tick. Without ticks, a skip by no time has that effect.
+        RaftNode node = HostOf(1).Node;
+        _nudges = TimeProvider.System.CreateTimer(_ => node.SkipTime(0), null, TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _nudges?.Dispose();
+        return Embedded.DisposeAsync();
+    }
+
+    ILogger ILoggerFactory.CreateLogger(string categoryName) => categoryName.Split('.')[^1] switch
+    {
+        "Audit" => Audit,
+        "Amqp" => Logs,
+        _ => new Errors(Logs),
+    };
+
+    void ILoggerFactory.AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+    void IDisposable.Dispose()
+    {
+    }
+
+    internal static async Task<TestCluster> StartWithAsync(int nodes, Func<NodePlan, NodePlan> configure)
+    {
+        var cluster = new TestCluster();
+        cluster.Embedded = await EmbeddedBroker.StartAsync(new()
         {
-            await StopAsync(id, handOver: false);
+            Nodes = nodes,
+            LoggerFactory = cluster,
+            Configure = plan => configure(cluster.Instrumented(plan)),
+        });
+        while (cluster.Embedded.Leader.Id is var leader and not 1)
+        {
+            await cluster.QueuesOf((uint)leader).ChangeAsync(new LeadershipTransfer(new NodeId(1)), default);
+            await cluster.Embedded.UntilStableAsync(default);
         }
+
+        return cluster;
+    }
+
+    internal NodeHost HostOf(uint node) => Embedded.Nodes[(int)node - 1].Host!;
+
+    private NodePlan Instrumented(NodePlan plan) => plan with
+    {
+        // A busy machine must not make a request time out.
+        Node = plan.Node with
+        {
+            Clock = NodeClock,
+            Replica = plan.Node.Replica with { LeaderWaitMilliseconds = 20_000, RequestTimeoutMilliseconds = 20_000 },
+        },
+        Access = new AccessOptions { PasswordIterations = 1 },
+        SamplesRates = false,
+        UsePages = app => app.Use((HttpContext context, RequestDelegate next) => Intercept(context, next)),
+        WrapNode = node => _nodes[plan.Node.Node.Value] = new FaultyNode(node, Clock),
+        WrapNetwork = network => new LossyNetwork(
+            plan.WrapNetwork(network), message => _losses.GetValueOrDefault(plan.Node.Node.Value)?.Invoke(message) == true),
+    };
+
+    private sealed class Errors(ILogger log) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            log.Log(logLevel, eventId, state, exception, formatter);
+    }
+
+    private sealed class LossyNetwork(IPeerNetwork network, Func<PeerMessage, bool> loses) : IPeerNetwork
+    {
+        public void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events) =>
+            network.Start(self, versions, events);
+
+        public void Identify(ServerIdentity self) => network.Identify(self);
+
+        public void SetVersions(SpokenVersions versions) => network.SetVersions(versions);
+
+        public void SetPeers(IReadOnlyDictionary<NodeId, string> peers) => network.SetPeers(peers);
+
+        public bool TrySend(PeerMessage message) => loses(message) || network.TrySend(message);
+
+        public ValueTask DisposeAsync() => network.DisposeAsync();
     }
 }

@@ -23,6 +23,8 @@ public sealed class MutualTlsTests
     private readonly TestAuthority _authority = new();
     private readonly IReadOnlyDictionary<uint, int> _ports = TestNode.FreePorts(1, 2);
 
+    public MutualTlsTests() => Assert.SkipWhen(OperatingSystem.IsMacOS(), ".NET is no server of TLS 1.3 on macOS");
+
     [Fact]
     public async Task Nodes_exchange_messages_in_order_and_receive_them_on_the_thread_of_the_connection()
     {

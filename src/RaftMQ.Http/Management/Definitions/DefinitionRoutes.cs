@@ -9,18 +9,13 @@ using RaftMQ.Http.Connections;
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/definitions</c>: everything that is declared, as one file (<c>docs/reference/definitions.md</c>).</summary>
-internal sealed class DefinitionRoutes(HttpService service)
+internal static class DefinitionRoutes
 {
     private const string DryRun = "dry-run";
     private const string SkipUnsupported = "skip-unsupported";
     private const string Report = "report";
 
-    /// <summary>
-    /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
-    /// </summary>
-    private readonly Turns _imports = new(1, 1);
-
-    public void Map(IEndpointRouteBuilder routes)
+    public static void Map(IEndpointRouteBuilder routes)
     {
         routes.MapRead("/definitions", ExportAsync).Requires(Requirement.Admin);
         routes.MapRead("/definitions/{vhost}", ExportAsync).Requires(Requirement.SeesVirtualHost);
@@ -28,16 +23,16 @@ internal sealed class DefinitionRoutes(HttpService service)
         routes.MapPost("/definitions/{vhost}", ImportAsync).Requires(Requirement.Admin);
     }
 
-    private async Task ExportAsync(HttpContext context)
+    private static async Task ExportAsync(HttpContext context)
     {
         BrokerSession session = context.Session();
         bool isWhole = !context.HasHost();
         Definitions definitions = await session.ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
         await new DefinitionExport(context, definitions, isWhole)
-            .WriteAsync(isWhole ? await session.GetAccountsAsync() : null, service.Version);
+            .WriteAsync(isWhole ? await session.GetAccountsAsync() : null, context.Service().Version);
     }
 
-    private async Task ImportAsync(HttpContext context)
+    private static async Task ImportAsync(HttpContext context)
     {
         // A misspelled dry-run must not import the file.
         IQueryCollection query = context.Request.Query;
@@ -62,10 +57,10 @@ internal sealed class DefinitionRoutes(HttpService service)
         await (report.Accepted ? AcceptAsync(context, report, wantsReport) : RefuseAsync(context, Reason.BadValue, report));
     }
 
-    private async Task<ImportReport> ImportInTurnAsync(HttpContext context, JsonElement document, ImportOptions options)
+    private static async Task<ImportReport> ImportInTurnAsync(HttpContext context, JsonElement document, ImportOptions options)
     {
         string user = context.Caller().Login.User;
-        await _imports.EnterAsync(user, context.RequestAborted);
+        await context.Service().Imports.EnterAsync(user, context.RequestAborted);
         try
         {
             string? host = context.HasHost() ? context.RouteText("vhost") : null;
@@ -73,7 +68,7 @@ internal sealed class DefinitionRoutes(HttpService service)
         }
         finally
         {
-            _imports.Leave(user);
+            context.Service().Imports.Leave(user);
         }
     }
 
@@ -125,13 +120,14 @@ internal sealed class DefinitionRoutes(HttpService service)
         await context.Response.Body.WriteAsync(ManagementResponse.Encode(response).ToArray(), context.RequestAborted);
     }
 
-    private async Task<JsonElement> ReadAsync(HttpRequest request)
+    private static async Task<JsonElement> ReadAsync(HttpRequest request)
     {
+        HttpService node = request.HttpContext.Service();
         using RequestBody body =
-            await service.Bodies.ReadAsync(request, HttpLimits.MaxDefinitionBytes(service.Limits, service.Connections.Options));
+            await node.Bodies.ReadAsync(request, HttpLimits.MaxDefinitionBytes(node.Limits, node.Connections.Options));
         Range part = DefinitionImport.WithoutByteOrderMark(body.Bytes, FileIn(body.Bytes, request.ContentType));
         JsonElement document =
-            await service.Bodies.ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);
+            await node.Bodies.ParseAsync(request, body, DefinitionImport.Example, HttpLimits.MaxDefinitionTokens, part);
         BoundedJson.RequireUnicode(body.Bytes[part], DefinitionImport.Example);
         return document;
     }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
@@ -9,8 +7,9 @@ namespace RaftMQ.Http.Pipeline;
 /// </summary>
 /// <param name="limit">The maximum number of bytes for all requests together. A request that is alone may exceed it.</param>
 /// <param name="timeout">How long a request may keep its memory before it can be aborted for another user.</param>
-internal sealed class BodyMemory(long limit, TimeSpan timeout)
+internal sealed class BodyMemory(long limit, TimeSpan timeout, TimeProvider clock)
 {
+    private readonly TimeProvider _clock = clock;
     private readonly HashSet<Share> _shares = [];
     private readonly Dictionary<string, long> _ofUsers = [];
     private readonly Lock _gate = new();
@@ -38,7 +37,7 @@ internal sealed class BodyMemory(long limit, TimeSpan timeout)
 
             // Abort the largest slow request of any user that has more memory than this user. This must happen inside the lock:
             // once a request has released its share, its HttpContext may be reused for another request.
-            _shares.Where(other => _ofUsers[other.User] > kept && Stopwatch.GetElapsedTime(other.Began) >= timeout)
+            _shares.Where(other => _ofUsers[other.User] > kept && _clock.GetElapsedTime(other.Began) >= timeout)
                 .MaxBy(other => other.Bytes)?.Context.Abort();
             return false;
         }
@@ -68,7 +67,7 @@ internal sealed class BodyMemory(long limit, TimeSpan timeout)
 
         public string User { get; } = context.Features.Get<ApiRequest>()?.Session?.Caller.Login.User ?? "";
 
-        public long Began { get; } = Stopwatch.GetTimestamp();
+        public long Began { get; } = memory._clock.GetTimestamp();
 
         public long Bytes { get; set; }
 

@@ -13,7 +13,7 @@ namespace RaftMQ.Http.Pipeline;
 /// The maximum total size of all bodies over <see cref="HttpLimits.SmallBodyBytes"/>. A body that is alone may exceed it.
 /// </param>
 /// <param name="timeout">How long a slow request keeps memory that another user needs.</param>
-internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
+internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout, TimeProvider clock)
 {
     /// <summary>
     /// The estimated memory for one JSON token. A token needs 12 bytes in the parsed document, and more as an object.
@@ -34,7 +34,7 @@ internal sealed class RequestReader(long maxLargeBytes, TimeSpan timeout)
 
     private const long AmpleBytes = 64 * 1024 * 1024;
 
-    private readonly BodyMemory _budget = new(maxLargeBytes, timeout);
+    private readonly BodyMemory _budget = new(maxLargeBytes, timeout, clock);
 
     /// <summary>The maximum number of JSON tokens in a body: as many as fit into the memory for large bodies.</summary>
     public int MaxJsonTokens { get; } = (int)Math.Min(HttpLimits.MaxJsonTokens, maxLargeBytes / TokenBytes);

@@ -39,7 +39,7 @@ internal static class UnreadBody
             }
 
             await context.Response.CompleteAsync();
-            using var limit = new CancellationTokenSource(DrainTimeout);
+            using var limit = new CancellationTokenSource(DrainTimeout, TimeProvider.System);
             ReadResult read;
             do
             {

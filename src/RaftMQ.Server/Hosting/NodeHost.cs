@@ -1,0 +1,235 @@
+using System.Net.Sockets;
+using RaftMQ.Amqp;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Http;
+using RaftMQ.Http.Connections;
+using RaftMQ.Node;
+using RaftMQ.Server.Configuration;
+using RaftMQ.Server.Logging;
+using RaftMQ.Server.Security;
+using RaftMQ.Server.Telemetry;
+using RaftMQ.Storage.Files;
+using RaftMQ.Transport;
+
+namespace RaftMQ.Server.Hosting;
+
+/// <summary>
+/// Puts a node together: its peer network, replica, broker and ports. The host does not touch the process, so a program and a
+/// test use it alike. Call <see cref="OpenAsync"/>, then <see cref="StartAsync"/>, and then one way to stop.
+/// </summary>
+internal sealed partial class NodeHost : IAsyncDisposable
+{
+    private static readonly TimeSpan ListenerStopTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The duration of the first phase of draining. The node still accepts connections, but each response closes its connection.
+    /// Active clients send a request in this time and then leave.
+    /// </summary>
+    private static readonly TimeSpan DrainDelay = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// How long the node waits for the remaining clients after it has stopped accepting connections. Their requests take
+    /// milliseconds if there is a leader.
+    /// </summary>
+    private static readonly TimeSpan LastRequests = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>
+    /// The timeout for draining, after which the remaining connections are closed. The node has sent all responses long before
+    /// this timeout.
+    /// </summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(4);
+
+    private readonly NodePlan _plan;
+    private readonly ILoggerFactory _logs;
+    private readonly ILogger _logger;
+    private readonly PeerNetwork _network;
+    private readonly NodeStartup _startup;
+    private readonly ClientConnections _connections;
+    private IDisposable? _export;
+    private IDisposable? _metrics;
+    private IDisposable? _history;
+    private StatusSocket? _status;
+    private ClientListener? _listener;
+    private AmqpListener? _amqpListener;
+
+    public NodeHost(NodePlan plan, ILoggerFactory logs)
+    {
+        (_plan, _logs, _logger) = (plan, logs, logs.CreateLogger("RaftMQ.Server"));
+        _network = new PeerNetwork(
+            plan.Peers with { MaxQueuedBytes = MemoryShares.QueuedBytes }, logs.CreateLogger("RaftMQ.Transport"));
+        ILogger nodeLogger = logs.CreateLogger("RaftMQ.Node");
+        Node = new RaftNode(
+            plan.Node, plan.WrapNetwork(_network), nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
+        _startup = new NodeStartup(plan, _logger);
+        Broker = CreateBroker();
+        _connections = new ClientConnections(plan.Http);
+        Http = new HttpService(Broker, _connections) { Scheme = plan.Scheme };
+        Amqp = new AmqpHandler(
+            Broker,
+            plan.Amqp(MemoryShares.AmqpOf(plan.Node) with { MaxConnections = plan.Http.MaxConnections }),
+            logs.CreateLogger("RaftMQ.Amqp"));
+    }
+
+    public RaftNode Node { get; }
+
+    public MessageBroker Broker { get; }
+
+    public HttpService Http { get; }
+
+    public AmqpHandler Amqp { get; }
+
+    private bool SharesPort => _plan.Peers.Listen is null;
+
+    /// <summary>Opens the ports. Clients then find them open while the log is being read.</summary>
+    /// <param name="killed">Aborts the connections of all clients.</param>
+    /// <exception cref="CommandFailedException">An address cannot be used.</exception>
+    public async Task OpenAsync(CancellationToken killed)
+    {
+        BindPeerPort();
+        _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
+        _metrics = _plan.MetricsEnabled ? Broker.StartMetrics(_plan.RabbitMqMetrics) : null;
+        _history = _plan.SamplesRates ? Broker.StartHistory(error => LogSampleFailed(_logger, error)) : null;
+        var ports = new PortSecurity(_plan, _logger) { Killed = killed };
+        _listener = await ClientListener.StartAsync(
+            _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
+            SharesPort ? new SharedPort(_connections, _network.AcceptAsync, _logger).Route : null, ports);
+        _amqpListener = await AmqpListener.StartAsync(_plan, Amqp, ports, _logs);
+
+        // Log the ports only now: while one of them is in use, the start is repeated every second.
+        foreach (Listener open in _plan.Listeners)
+        {
+            ListenLog.Write(_logger, _plan, open);
+        }
+
+        _status = _plan.StatusSocket is null ? null
+            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Broker.Monitor, _plan.Listeners), _logger);
+    }
+
+    /// <summary>Starts the replica on a data folder. The task ends with the steps of <see cref="NodeStartup"/>.</summary>
+    /// <param name="stop">Gets a request to stop if a step fails.</param>
+    /// <exception cref="CommandFailedException">The definitions are refused.</exception>
+    public Task StartAsync(IFileSystem files, StopSignal stop)
+    {
+        Node.Start(files);
+        Broker.Peers.Connect(Node.Inquiries.AskAsync);
+        Node.Inquiries.Responder = Broker.Peers.RespondAsync;
+        return _startup.RunAsync(Broker, stop);
+    }
+
+    /// <summary>
+    /// The first half of an orderly stop. AMQP clients are sent away. If the node hands over, each HTTP response then closes its
+    /// connection, and later no new connection is accepted. So a client that moves to another node loses no request.
+    /// </summary>
+    /// <returns>The second half, which ends with the node and its last client.</returns>
+    public async Task<Task> BeginStopAsync(bool handOver)
+    {
+        _startup.Cancel();
+        await _amqpListener!.StopAsync(ListenerStopTimeout);
+        Task draining = handOver ? await DrainClientsAsync() : Task.CompletedTask;
+        return StopAllAsync();
+
+        // Stop the node first, so that it responds to waiting requests. Then close the connections to other nodes, which may
+        // belong to the listener. Stop the listener last, so that all responses are sent.
+        async Task StopAllAsync()
+        {
+            await Node.StopAsync(handOver);
+            await _network.DisposeAsync();
+            await draining;
+            await _listener!.StopAsync(ListenerStopTimeout);
+        }
+    }
+
+    /// <summary>Closes the HTTP port of a node that has ended by itself. Its last responses are still sent.</summary>
+    public Task CloseAsync()
+    {
+        _startup.Cancel();
+        return _listener!.StopAsync(ListenerStopTimeout);
+    }
+
+    /// <summary>Ends the node as a crash would.</summary>
+    /// <param name="killed">The source of the token of <see cref="OpenAsync"/>.</param>
+    public async Task KillAsync(CancellationTokenSource killed)
+    {
+        // The node refuses requests first, so that it does not report the aborted clients to the cluster.
+        _startup.Cancel();
+        await Task.WhenAll(Node.KillAsync(), killed.CancelAsync());
+        await _network.DisposeAsync();
+        await Task.WhenAll(_amqpListener!.StopAsync(ListenerStopTimeout), _listener!.StopAsync(ListenerStopTimeout));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // The last line is disposed first. A failure of one part does not keep the other parts open.
+        await using PeerNetwork network = _network;
+        await using RaftNode node = Node;
+        using NodeStartup startup = _startup;
+        using IDisposable? export = _export, metrics = _metrics, history = _history;
+        await using ClientListener? listener = _listener;
+        await using AmqpListener? amqpListener = _amqpListener;
+        using StatusSocket? status = _status;
+    }
+
+    private MessageBroker CreateBroker()
+    {
+        AccessOptions access = _plan.Access with
+        {
+            AdminPasswordHash = _plan.AdminPasswordHash ?? _plan.Access.AdminPasswordHash,
+            VerifyOpenId = _plan.OpenId.Issuer is null
+                ? _plan.Access.VerifyOpenId : OpenIdProvider.VerifierOf(_plan.OpenId, _logger),
+        };
+        var broker = new MessageBroker(_plan.WrapNode(Node), access, _logs.CreateLogger(AuditLog.Category))
+        {
+            Configuration = _plan.Node,
+            Setup = _startup.Setup,
+            Version = ProgramVersion.Number,
+        };
+        broker.Monitor.CertificateDaysLeft = () => _plan.Certificates?.DaysLeft;
+        broker.Monitor.Ports = _plan.Ports();
+        broker.Monitor.Threads = Node.Threads;
+        broker.Monitor.MaxOpenFiles = OpenFileLimit.OfProcess();
+        return broker;
+    }
+
+    private void UseApi(IApplicationBuilder app)
+    {
+        _plan.UsePages?.Invoke(app);
+        HttpApi.Use(app, Http, _logger);
+    }
+
+    /// <summary>Asks the clients to leave while the node still serves them.</summary>
+    /// <returns>A task that ends with the last client connection, or at a timeout.</returns>
+    private async Task<Task> DrainClientsAsync()
+    {
+        _connections.BeginDraining();
+        await Task.Delay(DrainDelay, Broker.Clock);
+        if (SharesPort)
+        {
+            // Keep the listener open. The other nodes use it too, and this node needs their connections to transfer leadership.
+            return Task.CompletedTask;
+        }
+
+        Task left = _listener!.StopAsync(DrainTimeout);
+        await Task.WhenAny(left, Task.Delay(LastRequests, Broker.Clock));
+        return left;
+    }
+
+    private void BindPeerPort()
+    {
+        try
+        {
+            if (!SharesPort)
+            {
+                _network.Bind();
+            }
+        }
+        catch (SocketException failure)
+        {
+            throw ListenAddress.CannotListen(_plan.Peers.Listen!, Settings.PeerListen, failure);
+        }
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, EventName = "SampleFailed", Message = "internal error in a sample of the rates")]
+    private static partial void LogSampleFailed(ILogger logger, Exception error);
+}

@@ -1,0 +1,215 @@
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RaftMQ.Amqp.Channels;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Amqp.Tests.Channels;
+
+/// <summary>How many messages a consumer may hold, and for how long.</summary>
+public sealed class PrefetchAndTimeoutTests : ChannelTest
+{
+    private const int Published = 8;
+
+    [CiFact]
+    public async Task Prefetch_zero_lets_a_consumer_of_a_classic_queue_hold_more_than_any_prefetch_count()
+    {
+        await FillAsync("a", 66_000);
+
+        await ConsumeAsync("a", "a");
+
+        await WhenDeliveredAsync(66_000);
+    }
+
+    [Fact]
+    public async Task Prefetch_zero_means_2000_for_a_quorum_queue()
+    {
+        await DeclareAsync("a", ("x-queue-type", "quorum"));
+        await ConsumeAsync("a", "a");
+        for (int i = 0; i < 2_100; i++)
+        {
+            await Channel.BasicPublishAsync("", "a", "m"u8.ToArray());
+        }
+
+        await WhenDeliveredAsync(2_000);
+        (await Channel.MessageCountAsync("a")).ShouldBe(100u);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_consumer_without_a_limit_that_does_not_read_leaves_the_messages_to_others(byte flags)
+    {
+        await DeclareAsync("a");
+        using var silent = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "silent", flags, default(FieldTable));
+        await silent.SendAsync(frames.Written);
+        await silent.ReadAsync(AmqpMethod.BasicConsumeOk);
+
+        for (int i = 0; i < 2 * AmqpConsumer.Window; i++)
+        {
+            await Channel.BasicPublishAsync("", "a", new byte[12_000]);
+        }
+
+        (await Channel.MessageCountAsync("a")).ShouldBeGreaterThanOrEqualTo(1_000u);
+    }
+
+    [Theory]
+    [InlineData("classic", 1, 5)]
+    [InlineData("classic", 5, 1)]
+    [InlineData("classic", 1, 0)]
+    [InlineData("quorum", 1, 5)]
+    [InlineData("stream", 1, 5)]
+    [InlineData("stream", 5, 1)]
+    public async Task Each_consumer_keeps_the_prefetch_with_which_it_started(string type, ushort first, ushort second)
+    {
+        await StartConsumerAsync("a", type, first);
+        await StartConsumerAsync("b", type, second);
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(first, second == 0 ? Published : second);
+        Cluster.Clients.All[0].ConsumersOf(Channel.ChannelNumber, 0).Select(each => each.Prefetch).ShouldBe([first, second]);
+    }
+
+    [Theory]
+    [InlineData("classic")]
+    [InlineData("quorum")]
+    public async Task Celery_changes_the_prefetch_of_its_running_consumers(string type)
+    {
+        await ConnectAsCeleryAsync();
+        await StartConsumerAsync("a", type, 1);
+        await StartConsumerAsync("b", type, 1);
+        await PublishAsync("a", "b");
+
+        await Channel.BasicQosAsync(0, 3, global: false);
+
+        await HeldShouldBeAsync(3, 3);
+    }
+
+    [Theory]
+    [InlineData("quorum")]
+    [InlineData("stream")]
+    public async Task A_global_prefetch_limits_only_the_running_consumers_of_classic_queues(string type)
+    {
+        await StartConsumerAsync("a", type, 5);
+        await StartConsumerAsync("b", "classic", 5);
+        await Channel.BasicQosAsync(0, 2, global: true);
+
+        await PublishAsync("a", "b");
+
+        await HeldShouldBeAsync(5, 2);
+    }
+
+    [Fact]
+    public async Task A_prefetch_for_each_consumer_removes_the_global_one()
+    {
+        await FillAsync("a", 3);
+        await Channel.BasicQosAsync(0, 1, global: true);
+        await Channel.BasicQosAsync(0, 2, global: false);
+
+        await ConsumeAsync("a", "a");
+
+        (await Channel.MessageCountAsync("a")).ShouldBe(1u);
+    }
+
+    [Fact]
+    public async Task A_message_of_basic_get_does_not_count_towards_the_global_prefetch()
+    {
+        await FillAsync("a", 2);
+        await Channel.BasicQosAsync(0, 1, global: true);
+        await Channel.BasicGetAsync("a", autoAck: false);
+
+        await ConsumeAsync("a", "a");
+
+        await WhenDeliveredAsync(1);
+    }
+
+    [Fact]
+    public async Task The_global_prefetch_holds_until_the_commit_and_also_stops_a_consumer_without_acknowledgements()
+    {
+        await FillAsync("a", 1);
+        await FillAsync("b", 1);
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        frames.Add(1, AmqpMethod.BasicQos, 0u, (ushort)1, (byte)1);
+        frames.Add(1, AmqpMethod.TxSelect);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "a", "a", (byte)0, default(FieldTable));
+        (await SendAsync(AmqpMethod.BasicDeliver)).ShouldBe(AmqpMethod.BasicDeliver);
+        await WhenReadyAsync("b", 1);
+
+        frames.Add(1, AmqpMethod.BasicAck, 1UL, (byte)0);
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, "b", "b", (byte)2, default(FieldTable));
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "b", (byte)1, default(FieldTable));
+        (await SendAsync(AmqpMethod.QueueDeclareOk)).ShouldBe(AmqpMethod.QueueDeclareOk);
+        frames.Add(1, AmqpMethod.TxCommit);
+        (await SendAsync(AmqpMethod.BasicDeliver)).ShouldBe(AmqpMethod.BasicDeliver);
+
+        async Task<AmqpMethod> SendAsync(AmqpMethod reply)
+        {
+            await client.SendAsync(frames.Written);
+            frames.Clear();
+            return (await client.ReadAsync(reply, AmqpMethod.BasicDeliver)).Method;
+        }
+    }
+
+    [Fact]
+    public async Task A_quorum_queue_refuses_a_consumer_with_a_global_prefetch()
+    {
+        await DeclareAsync("a", ("x-queue-type", "quorum"));
+        await Channel.BasicQosAsync(0, 1, global: true);
+
+        await Record.ExceptionAsync(() => ConsumeAsync("a", "a"));
+
+        await TestCluster.EventuallyAsync(() => Connection.CloseReason?.ReplyCode == 540);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_message_that_is_not_acknowledged_in_time_closes_its_channel_and_goes_to_another_consumer(bool byGet)
+    {
+        await FillAsync("patient", 1);
+        await DeclareAsync("a", ("x-consumer-timeout", 60_000));
+        await Channel.BasicPublishAsync("", "a", "job"u8.ToArray());
+        await WhenReadyAsync("a", 1);
+        await Channel.BasicGetAsync("patient", autoAck: false);
+        IChannel hung = await Connection.CreateChannelAsync();
+        await (byGet ? hung.BasicGetAsync("a", false)
+            : (Task)hung.BasicConsumeAsync("a", false, new AsyncEventingBasicConsumer(hung)));
+
+
+        await Cluster.Clock.AdvanceUntilAsync(() => hung.IsClosed, TimeSpan.FromSeconds(2));
+        await ConsumeAsync("a", "standby");
+        await WhenDeliveredAsync(1);
+        (hung.CloseReason!.ReplyCode, Cluster.Clock.Ahead.TotalSeconds > 30).ShouldBe(((ushort)406, true));
+        hung.CloseReason!.ReplyText.ShouldContain("timed out. Timeout value used: 60000 ms");
+        Channel.IsOpen.ShouldBeTrue();
+    }
+
+    private async Task StartConsumerAsync(string queue, string type, ushort prefetch)
+    {
+        await DeclareAsync(queue, ("x-queue-type", type));
+        await Channel.BasicQosAsync(0, prefetch, global: false);
+        await ConsumeAsync(queue, queue);
+    }
+
+    private async Task PublishAsync(params string[] queues)
+    {
+        foreach (string queue in queues.SelectMany(queue => Enumerable.Repeat(queue, Published)))
+        {
+            await Channel.BasicPublishAsync("", queue, "m"u8.ToArray());
+        }
+    }
+
+    /// <summary>Checks how many messages the consumers of the queues a and b hold.</summary>
+    private async Task HeldShouldBeAsync(int ofA, int ofB)
+    {
+        await WhenDeliveredAsync(ofA + ofB);
+
+        // A round trip through the log, after which a surplus message would have arrived.
+        await DeclareAsync("round trip");
+        (Delivered.Count(each => each[0] == 'a'), Delivered.Count(each => each[0] == 'b')).ShouldBe((ofA, ofB));
+    }
+}

@@ -1,0 +1,109 @@
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Amqp.Tests.Channels;
+
+/// <summary>The routing keys of a user. The dot in its name must not act as a wildcard.</summary>
+public sealed class TopicPermissionTests
+{
+    private const string User = "a.b";
+    private const string Topic = "amq.topic";
+
+    [Fact]
+    public async Task Every_key_of_a_message_and_of_a_binding_must_match()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, "^{username}$", "^news")));
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "amq.direct", "", "")));
+        (Func<IChannel, Task> Call, string Access, string Key)[] refused =
+        [
+            (channel => PublishAsync(channel, Topic, "axb"), "write", "axb"),
+            (channel => PublishAsync(channel, Topic, User, ("CC", "copy")), "write", "copy"),
+            (channel => PublishAsync(channel, Topic, User, ("BCC", "hidden")), "write", "hidden"),
+            (CommitAsync, "write", "late"),
+            (channel => channel.QueueBindAsync("jobs", Topic, "#"), "read", "#"),
+            (channel => channel.QueueUnbindAsync("jobs", Topic, "#"), "read", "#"),
+            (channel => channel.ExchangeBindAsync("amq.fanout", Topic, "#"), "read", "#"),
+        ];
+
+        foreach ((Func<IChannel, Task> call, string access, string key) in refused)
+        {
+            await using IConnection connection = await cluster.LogInAsync(User);
+            await using IChannel channel = await connection.CreateChannelAsync();
+
+            // These calls are permitted, and fill the session's cache.
+            await PublishAsync(channel, Topic, User, ("CC", User));
+            await PublishAsync(channel, "amq.direct", "any");
+            await channel.QueueBindAsync("jobs", Topic, "news.#");
+
+            (await RefusalOfAsync(() => call(channel))).ShouldBe(
+                $"403 ACCESS_REFUSED - {access} access to topic '{key}' in exchange 'amq.topic' in vhost '/' "
+                + "refused for user 'a.b'");
+        }
+    }
+
+    [Fact]
+    public async Task A_new_topic_permission_holds_for_an_open_connection()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection connection = await cluster.LogInAsync(User);
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await PublishAsync(channel, Topic, "k");
+
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, Topic, "", "")));
+        await Eventually.TrueAsync(
+            () => cluster.QueuesOf(1).Status.Accounts.HasTopicPermissions(User), () => "the node has not applied the change");
+
+        await PublishAsync(channel, Topic, "");
+        (await RefusalOfAsync(() => PublishAsync(channel, Topic, "k"))).ShouldStartWith("403");
+    }
+
+    [Fact]
+    public async Task A_topic_permission_holds_after_its_exchange_is_declared_again_as_a_topic_exchange()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.DoAsync(new SetTopicPermission(new TopicPermission(User, 0, "x", "^mine$", "")));
+        await using IConnection connection = await cluster.LogInAsync(User);
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.ExchangeDeclareAsync("x", ExchangeType.Direct, cancellationToken: TestContext.Current.CancellationToken);
+        await PublishAsync(channel, "x", "theirs");
+
+        await channel.ExchangeDeleteAsync("x", cancellationToken: TestContext.Current.CancellationToken);
+        await channel.ExchangeDeclareAsync("x", ExchangeType.Topic, cancellationToken: TestContext.Current.CancellationToken);
+
+        (await RefusalOfAsync(() => PublishAsync(channel, "x", "theirs"))).ShouldStartWith("403");
+    }
+
+    private static async Task<TestCluster> StartAsync()
+    {
+        TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.DoAsync(new DeclareQueue(Queues.QueueName.Of("jobs"), Queues.QueueSettings.Default));
+        await cluster.AddUserAsync(User, ".*", ".*", ".*");
+        return cluster;
+    }
+
+    private static async Task<string> RefusalOfAsync(Func<Task> call) =>
+        (await Record.ExceptionAsync(call)).ShouldBeAssignableTo<OperationInterruptedException>()!.ShutdownReason is { } reason
+            ? $"{reason.ReplyCode} {reason.ReplyText}"
+            : "";
+
+    private static async Task PublishAsync(
+        IChannel channel, string exchange, string key, (string Header, string Key)? more = null)
+    {
+        var properties = new BasicProperties
+        {
+            Headers = more is var (header, extra) ? new Dictionary<string, object?> { [header] = new[] { extra } } : null,
+        };
+        await channel.BasicPublishAsync(exchange, key, mandatory: false, properties, "m"u8.ToArray());
+        await channel.QueueDeclarePassiveAsync("jobs");
+    }
+
+    private static async Task CommitAsync(IChannel channel)
+    {
+        await channel.TxSelectAsync();
+        await channel.BasicPublishAsync(Topic, "late", "m"u8.ToArray());
+        await channel.TxCommitAsync();
+    }
+}

@@ -1,0 +1,190 @@
+using System.Buffers.Binary;
+using System.IO.Pipelines;
+using RabbitMQ.Client;
+using RaftMQ.Amqp.Connections;
+using RaftMQ.Amqp.Wire;
+using RaftMQ.Queues.Properties;
+
+namespace RaftMQ.Amqp.Tests.Connections;
+
+/// <summary>Clients that do not read, acknowledge or finish what they send stay within the memory for connections.</summary>
+public sealed class ConnectionMemoryTests
+{
+    private const int FrameBytes = 131_072;
+    private const int Limit = 400_000;
+
+    [Fact]
+    public async Task Unread_replies_count_with_their_objects_and_stop_the_reader()
+    {
+        var memory = new ClientMemory(Limit, 1_000, TimeProvider.System);
+        using var account = new ClientMemory.Account(memory, () => { });
+        account.Open(1);
+        var outbox = new Outbox(account);
+        int replies = 0;
+        for (; outbox.WhenSpaceAsync().IsCompleted; replies++)
+        {
+            outbox.Send(FrameWriter.Method(1, AmqpMethod.BasicQosOk));
+        }
+
+        replies.ShouldBeInRange(1_000, Limit / 2 / 100);
+        account.IsEvicted.ShouldBeFalse();
+
+        outbox.Complete();
+        await outbox.RunAsync(PipeWriter.Create(Stream.Null), _ => Task.CompletedTask, _ => { });
+        memory.UsedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_consumer_that_does_not_read_gives_up_its_memory_and_later_gets_every_byte()
+    {
+        // Together the messages are more than the buffers of the operating system hold.
+        const int Messages = 40;
+        await using TestCluster cluster = await StartAsync(frameBytes: 8_192);
+        await using IConnection publisher = await cluster.ConnectAsync();
+        IChannel channel = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
+        using RawConnection slow = await ConsumeAsync(cluster, "slow"), fast = await ConsumeAsync(cluster, "fast");
+        byte[] body = new byte[300_000];
+        new Random(1).NextBytes(body);
+        for (int i = 0; i < Messages; i++)
+        {
+            await channel.BasicPublishAsync("", "slow", body);
+            await TestCluster.EventuallyAsync(() => cluster.MemoryBytes < Limit / 16);
+        }
+
+        await channel.BasicPublishAsync("", "fast", body);
+
+        (await ReadBodyAsync(fast)).SequenceEqual(body).ShouldBeTrue();
+        for (int i = 0; i < Messages; i++)
+        {
+            (await ReadBodyAsync(slow)).SequenceEqual(body).ShouldBeTrue();
+        }
+    }
+
+    [CiFact]
+    public async Task A_client_that_collects_tags_of_deleted_queues_is_evicted_and_its_messages_return()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using IConnection innocent = await cluster.ConnectAsync();
+        IChannel channel = await innocent.CreateChannelAsync();
+        using RawConnection collector = await ConsumeAsync(cluster, "kept");
+        await channel.BasicPublishAsync("", "kept", new byte[1]);
+        await ReadBodyAsync(collector);
+
+        // The client reads everything, so only its tags grow.
+        await Should.ThrowAsync<IOException>(async () =>
+        {
+            for (int round = 0; round < 30; round++)
+            {
+                await ReceiveAndDeleteAsync(collector, $"q{round}", messages: 300);
+            }
+        });
+
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count == 1);
+        await TestCluster.EventuallyAsync(() => channel.MessageCountAsync("kept").Result == 1);
+    }
+
+    [Fact]
+    public async Task Partial_frames_are_evicted_and_another_virtual_host_keeps_its_own()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await cluster.CreateHostAsync("other");
+        using RawConnection other = await SendPartialFrameAsync(cluster, "other", 20_000);
+        RawConnection[] greedy = await Task.WhenAll(
+            Enumerable.Range(0, 6).Select(_ => SendPartialFrameAsync(cluster, "/", 60_000)));
+
+        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count <= 4 && cluster.MemoryBytes <= Limit);
+
+        await other.SendAsync(new[] { Frame.End });
+        await other.ReadAsync(AmqpMethod.BasicAck);
+        Array.ForEach(greedy, client => client.Dispose());
+        await TestCluster.EventuallyAsync(() => cluster.MemoryBytes == 0);
+    }
+
+    [Fact]
+    public async Task Empty_messages_of_transactions_count()
+    {
+        await using TestCluster cluster = await StartAsync();
+        FrameWriter frames = RawClient.WithChannel();
+        for (ushort channel = 2; channel < 5; channel++)
+        {
+            frames.Add(channel, AmqpMethod.ChannelOpen, "");
+            frames.Add(channel, AmqpMethod.TxSelect);
+            for (int i = 0; i < 500; i++)
+            {
+                frames.Add(channel, AmqpMethod.BasicPublish, (ushort)0, "", "", (byte)0);
+                frames.Content(channel, default, default, FrameBytes);
+            }
+        }
+
+        (await RawClient.SendAsync(cluster, frames.Written.ToArray())).ShouldStartWith("ConnectionClose 506");
+    }
+
+    private static Task<TestCluster> StartAsync(int frameBytes = FrameBytes) => TestCluster.StartAsync(
+        limits: options => options with { MaxMemoryBytes = Limit, ConnectionBytes = 10_000, MaxFrameBytes = frameBytes });
+
+    private static void AddConsumer(FrameWriter frames, string queue)
+    {
+        frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, queue, (byte)0, default(FieldTable));
+        frames.Add(1, AmqpMethod.BasicConsume, (ushort)0, queue, queue, (byte)0, default(FieldTable));
+    }
+
+    private static async Task<RawConnection> ConsumeAsync(TestCluster cluster, string queue)
+    {
+        var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        AddConsumer(frames, queue);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.BasicConsumeOk);
+        return client;
+    }
+
+    private static async Task ReceiveAndDeleteAsync(RawConnection client, string queue, int messages)
+    {
+        var frames = new FrameWriter();
+        AddConsumer(frames, queue);
+        for (int i = 0; i < messages; i++)
+        {
+            frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", queue, (byte)0);
+            frames.Content(1, default, default, FrameBytes);
+        }
+
+        await client.SendAsync(frames.Written);
+        for (int i = 0; i < messages; i++)
+        {
+            await client.ReadAsync(AmqpMethod.BasicDeliver);
+        }
+
+        frames.Clear();
+        frames.Add(1, AmqpMethod.QueueDelete, (ushort)0, queue, (byte)0);
+        await client.SendAsync(frames.Written);
+    }
+
+    private static async Task<RawConnection> SendPartialFrameAsync(TestCluster cluster, string virtualHost, int bytes)
+    {
+        var client = new RawConnection(cluster);
+        FrameWriter frames = RawClient.WithChannel(virtualHost: virtualHost);
+        frames.Add(1, AmqpMethod.ConfirmSelect, (byte)0);
+        await client.SendAsync(frames.Written);
+        await client.ReadAsync(AmqpMethod.ConfirmSelectOk);
+        frames.Clear();
+        frames.Add(1, AmqpMethod.BasicPublish, (ushort)0, "", "a", (byte)0);
+        frames.Content(1, default, new byte[bytes], FrameBytes);
+        await client.SendAsync(frames.Written[..^1]);
+        return client;
+    }
+
+    private static async Task<byte[]> ReadBodyAsync(RawConnection client)
+    {
+        await client.ReadAsync(AmqpMethod.BasicDeliver);
+        long bytes = BinaryPrimitives.ReadInt64BigEndian((await client.ReadFrameAsync()).AsSpan(Frame.HeaderBytes + 4));
+        var body = new List<byte>();
+        while (body.Count < bytes)
+        {
+            byte[] frame = await client.ReadFrameAsync();
+            (frame[0], frame[^1]).ShouldBe(((byte)FrameType.Body, Frame.End));
+            body.AddRange(frame[Frame.HeaderBytes..^1]);
+        }
+
+        return [.. body];
+    }
+}

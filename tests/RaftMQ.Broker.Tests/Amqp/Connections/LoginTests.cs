@@ -1,0 +1,165 @@
+using System.Net.Sockets;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Users;
+
+namespace RaftMQ.Amqp.Tests.Connections;
+
+/// <summary>Stored users and tokens, and the end of a login.</summary>
+public sealed class LoginTests
+{
+    [Fact]
+    public async Task Only_valid_credentials_open_only_permitted_virtual_hosts()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.CreateHostAsync("other");
+        await cluster.AddUserAsync("shop", "", "", "");
+        string expired = (await AddTokenAsync(cluster, TimeSpan.FromSeconds(-1))).Text;
+
+        (await RefusalAsync(cluster.LogInAsync("", expired))).ShouldContain("ACCESS_REFUSED");
+        (await RefusalAsync(cluster.LogInAsync("shop", "wrong"))).ShouldContain("the user or the password is wrong");
+        (await RefusalAsync(cluster.LogInAsync("nobody"))).ShouldContain("the user or the password is wrong");
+        (await RefusalAsync(cluster.LogInAsync("shop", virtualHost: "other"))).ShouldContain("access to vhost 'other' refused");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+        cluster.Clients.All.ShouldHaveSingleItem().Caller.Login.User.ShouldBe("shop");
+    }
+
+    [Theory]
+    [InlineData("user")]
+    [InlineData("permission")]
+    [InlineData("token")]
+    public async Task A_connection_on_another_node_is_closed_when_this_is_removed(string removed)
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync(nodes: 3);
+        await cluster.AddUserAsync("shop", "", "", "");
+        (string id, string token) = await AddTokenAsync(cluster, TimeSpan.FromHours(1));
+        await using IConnection connection =
+            await cluster.LogInAsync("shop", removed == "token" ? token : SecuredCluster.Password, node: 2);
+
+        await cluster.DoAsync<IOperation>(removed switch
+        {
+            "user" => new DeleteUser("shop"),
+            "permission" => new DeletePermission("shop", 0),
+            _ => new DeleteToken(id),
+        });
+
+        await cluster.Clock.AdvanceUntilAsync(() => !connection.IsOpen, RightsWatch.Interval);
+        connection.CloseReason!.ReplyText.ShouldContain("the login of user 'shop' has ended");
+    }
+
+    [Fact]
+    public async Task A_connection_outlasts_a_change_of_its_password()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "", "");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+
+        await cluster.DoAsync(new SetUser("shop") { PasswordHash = "" });
+
+        (await RefusalAsync(cluster.LogInAsync("shop"))).ShouldContain("the user or the password is wrong");
+        await connection.UpdateSecretAsync("anything", "RabbitMQ does not check it");
+        await (await connection.CreateChannelAsync()).QueueDeclareAsync("jobs");
+    }
+
+    [Fact]
+    public async Task A_new_secret_replaces_the_old_one_but_not_the_user()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "", "");
+        (string id, string token) = await AddTokenAsync(cluster, TimeSpan.FromHours(1));
+        await using IConnection connection = await cluster.LogInAsync("", token);
+
+        await connection.UpdateSecretAsync((await AddTokenAsync(cluster, TimeSpan.FromHours(1))).Text, "it expires");
+        await cluster.DoAsync(new DeleteToken(id));
+
+        await (await connection.CreateChannelAsync()).QueueDeclareAsync("jobs");
+        await cluster.AddUserAsync("other", ".*", "", "");
+        string foreign = (await AddTokenAsync(cluster, TimeSpan.FromHours(1), "other")).Text;
+        (await RefusalAsync(connection.UpdateSecretAsync(foreign, "no"))).ShouldContain("another user");
+    }
+
+    [Fact]
+    public async Task A_publisher_loses_a_permission_that_it_has_used()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "^jobs$", "");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("jobs");
+        await channel.BasicPublishAsync("", "jobs", true, new BasicProperties { UserId = "shop" }, "m"u8.ToArray());
+        IChannel second = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        (await RefusalAsync(second.BasicPublishAsync("", "other", "m"u8.ToArray()).AsTask())).ShouldContain("ACCESS_REFUSED");
+
+        await cluster.DoAsync(new SetPermission(new Permission("shop", 0, "", "", "")));
+        await TestCluster.EventuallyAsync(() => cluster.Node.Status.Accounts.FindPermission("shop", 0)!.Write == "");
+
+        (await RefusalAsync(channel.BasicPublishAsync("", "jobs", "m"u8.ToArray()).AsTask())).ShouldContain("ACCESS_REFUSED");
+    }
+
+    [Fact]
+    public async Task The_permission_for_one_queue_does_not_open_others_through_CC()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync();
+        await cluster.AddUserAsync("shop", ".*", "^jobs$", "");
+        await using IConnection connection = await cluster.LogInAsync("shop");
+        IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.BasicPublishAsync("", "jobs", "m"u8.ToArray());
+        var copied = new BasicProperties { Headers = new Dictionary<string, object?> { ["CC"] = new List<object> { "other" } } };
+
+        Task publish = channel.BasicPublishAsync("", "jobs", mandatory: false, copied, "m"u8.ToArray()).AsTask();
+
+        (await RefusalAsync(publish)).ShouldContain("ACCESS_REFUSED");
+    }
+
+    [Fact]
+    public async Task A_user_has_a_limited_number_of_connections_and_channels()
+    {
+        await using TestCluster cluster =
+            await SecuredCluster.StartAsync(access: new AccessOptions { MaxConnectionsPerUser = 2, MaxChannelsPerUser = 2 });
+        await cluster.AddUserAsync("shop", "", "", "");
+        await using IConnection first = await cluster.LogInAsync("shop");
+        await using IConnection second = await cluster.LogInAsync("shop");
+        await (await first.CreateChannelAsync()).CloseAsync();
+        await first.CreateChannelAsync();
+        await second.CreateChannelAsync();
+
+        (await RefusalAsync(cluster.LogInAsync("shop"))).ShouldContain("security.maxConnectionsPerUser");
+        (await RefusalAsync(second.CreateChannelAsync())).ShouldContain("security.maxChannelsPerUser");
+
+        // The second connection has ended, and no longer counts against the limits.
+        await TestCluster.EventuallyAsync(() => Record.ExceptionAsync(async () =>
+            await (await cluster.LogInAsync("shop")).CreateChannelAsync()).AsTask().Result is null);
+    }
+
+    [Fact]
+    public async Task Silent_strangers_do_not_keep_a_user_out()
+    {
+        await using TestCluster cluster = await SecuredCluster.StartAsync(maxHandshakes: 1);
+        await using IConnection before = await cluster.LogInAsync("guest", "guest");
+        using var stranger = new TcpClient();
+        await stranger.ConnectAsync("127.0.0.1", cluster.PortOf(1));
+        await stranger.GetStream().WriteAsync("AMQP\0\0\u0009\u0001"u8.ToArray());
+        (await stranger.GetStream().ReadAsync(new byte[1])).ShouldBe(1);
+
+        await using IConnection after = await cluster.LogInAsync("guest", "guest");
+
+        // Much sooner than the handshake timeout.
+        Task ended = Record.ExceptionAsync(() => stranger.GetStream().CopyToAsync(Stream.Null)).AsTask();
+        await ended.WaitAsync(TimeSpan.FromSeconds(5));
+        await before.CreateChannelAsync();
+    }
+
+    private static async Task<(string Id, string Text)> AddTokenAsync(TestCluster cluster, TimeSpan life, string user = "shop")
+    {
+        (Token stored, string text) = TokenText.Create(user, DateTimeOffset.UtcNow + life, "");
+        await cluster.DoAsync(new AddToken(stored));
+        return (stored.Id, text);
+    }
+
+    private static async Task<string> RefusalAsync(Task attempt) =>
+        (await Assert.ThrowsAnyAsync<Exception>(() => attempt)) is var refusal && refusal is BrokerUnreachableException
+            ? refusal.InnerException!.Message
+            : refusal.Message;
+}

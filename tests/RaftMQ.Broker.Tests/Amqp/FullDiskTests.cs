@@ -1,0 +1,129 @@
+using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>A cluster without space for messages.</summary>
+public sealed class FullDiskTests
+{
+    private const long DiskBudget = 8 * 1024 * 1024;
+
+    private static readonly Storage.Wal.WalOptions SmallLog = new() { SegmentBytes = 1024 * 1024, MaxPayloadBytes = 512 * 1024 };
+
+    [Fact]
+    public async Task A_publisher_is_paused_until_the_disk_has_space_again()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Wal = SmallLog,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync(new CreateChannelOptions(true, true));
+        await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+        var blocked = new TaskCompletionSource<string>();
+        var unblocked = new TaskCompletionSource();
+        connection.ConnectionBlockedAsync += (_, notice) =>
+        {
+            blocked.TrySetResult(notice.Reason);
+            return Task.CompletedTask;
+        };
+        connection.ConnectionUnblockedAsync += (_, _) =>
+        {
+            unblocked.TrySetResult();
+            return Task.CompletedTask;
+        };
+
+        Task paused = await FillAsync(channel, blocked.Task, 50_000);
+
+        (await blocked.Task.WaitAsync(TestCluster.Patience))
+            .ShouldBe("low on disk; empty some queues, or lower the retention of streams");
+        unblocked.Task.IsCompleted.ShouldBeFalse();
+        await using IConnection other = await cluster.ConnectAsync();
+        await (await other.CreateChannelAsync()).QueuePurgeAsync("orders");
+        await paused.WaitAsync(TestCluster.Patience);
+        await unblocked.Task.WaitAsync(TestCluster.Patience);
+        await channel.BasicPublishAsync("", "orders", new byte[50_000]);
+    }
+
+    [CiFact]
+    public async Task A_consumer_can_declare_bind_and_consume_while_the_disk_is_full()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Wal = SmallLog,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
+        foreach (int bytes in (int[])[50_000, 1_000, 1])
+        {
+            IConnection publisher = await cluster.ConnectAsync();
+            var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            publisher.ConnectionBlockedAsync += (_, _) => Task.FromResult(blocked.TrySetResult());
+            IChannel publishing = await publisher.CreateChannelAsync(new CreateChannelOptions(true, true));
+            await publishing.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+            await FillAsync(publishing, blocked.Task, bytes);
+            await publisher.AbortAsync(TimeSpan.Zero);
+        }
+
+        await using IConnection connection = await cluster.ConnectAsync();
+        await using IChannel channel = await connection.CreateChannelAsync();
+        await channel.QueueDeclareAsync("orders", durable: true, exclusive: false, autoDelete: false);
+        await channel.QueueDeclareAsync("replies", durable: false, exclusive: true, autoDelete: false);
+        await channel.ExchangeDeclareAsync("shop", "fanout");
+        await channel.QueueBindAsync("orders", "shop", "");
+        await channel.BasicQosAsync(0, 1, global: false);
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var consumer = new AsyncEventingBasicConsumer(channel);
+        consumer.ReceivedAsync += (_, _) => Task.FromResult(received.TrySetResult());
+        await channel.BasicConsumeAsync("orders", autoAck: false, consumer);
+
+        await received.Task.WaitAsync(TestCluster.Patience);
+    }
+
+    [Fact]
+    public async Task A_small_message_does_not_overtake_a_large_one_that_the_disk_has_refused()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            1, options => options with
+            {
+                DiskBudgetBytes = DiskBudget,
+                Wal = SmallLog,
+                Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
+            });
+        await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
+        var chain = new PublishChain(0);
+        async Task<RequestOutcome> PublishAsync(int bytes, PublishChain after) => (await cluster.QueuesOf(1).SubmitAsync(
+            QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Chain = after },
+            default)).Outcome;
+
+        RequestOutcome outcome;
+        do
+        {
+            outcome = await PublishAsync(400_000, chain);
+        }
+        while (outcome == RequestOutcome.Replied);
+
+        (outcome, await PublishAsync(1, chain)).ShouldBe((RequestOutcome.DiskFull, RequestOutcome.Overloaded));
+        (await PublishAsync(1, new PublishChain(0))).ShouldNotBe(RequestOutcome.Overloaded);
+    }
+
+    /// <returns>The publish that is paused.</returns>
+    private static async Task<Task> FillAsync(IChannel channel, Task blocked, int bytes)
+    {
+        Task publish;
+        do
+        {
+            publish = channel.BasicPublishAsync("", "orders", new byte[bytes]).AsTask();
+        }
+        while (await Task.WhenAny(blocked, publish).WaitAsync(TestCluster.Patience) == publish);
+        return publish;
+    }
+}

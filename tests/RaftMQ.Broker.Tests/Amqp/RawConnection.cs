@@ -1,0 +1,44 @@
+using System.Buffers.Binary;
+using System.Net.Sockets;
+using RaftMQ.Amqp.Wire;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>A client that stays connected, and reads only when the test says so.</summary>
+internal sealed class RawConnection(TestCluster cluster) : IDisposable
+{
+    private readonly TcpClient _client = new("127.0.0.1", cluster.PortOf(1)) { NoDelay = true };
+
+    public ValueTask SendAsync(ReadOnlyMemory<byte> bytes) => _client.GetStream().WriteAsync(bytes);
+
+    /// <summary>All bytes of the next frame.</summary>
+    /// <exception cref="IOException">The server has closed the connection.</exception>
+    public async Task<byte[]> ReadFrameAsync()
+    {
+        using var patience = new CancellationTokenSource(TestCluster.Patience);
+        byte[] header = new byte[Frame.HeaderBytes];
+        await _client.GetStream().ReadExactlyAsync(header, patience.Token);
+        byte[] rest = new byte[BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(3)) + 1];
+        await _client.GetStream().ReadExactlyAsync(rest, patience.Token);
+        return [.. header, .. rest];
+    }
+
+    /// <summary>Skips frames until one of these methods comes.</summary>
+    public async Task<(AmqpMethod Method, ReadOnlyMemory<byte> Arguments)> ReadAsync(params AmqpMethod[] methods)
+    {
+        while (true)
+        {
+            byte[] bytes = await ReadFrameAsync();
+            var frame = new Frame((FrameType)bytes[0], 0, bytes.AsMemory(Frame.HeaderBytes..^1));
+            if (methods.Contains(ArgumentReader.MethodOf(frame)))
+            {
+                return (ArgumentReader.MethodOf(frame), frame.Payload[sizeof(uint)..]);
+            }
+        }
+    }
+
+    /// <summary>Ends when the server has closed the socket.</summary>
+    public Task WhenClosedAsync() => Assert.ThrowsAnyAsync<IOException>(() => ReadAsync().WaitAsync(TestCluster.Patience));
+
+    public void Dispose() => _client.Dispose();
+}

@@ -1,0 +1,54 @@
+using RabbitMQ.Client;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Users;
+using RaftMQ.Replica.Requests;
+
+namespace RaftMQ.Amqp.Tests;
+
+/// <summary>Users for the tests of logins and permissions.</summary>
+internal static class SecuredCluster
+{
+    /// <summary>The password of all users.</summary>
+    public const string Password = "correct horse";
+
+    /// <summary>Starts nodes with a fast password hash.</summary>
+    public static Task<TestCluster> StartAsync(int nodes = 1, AccessOptions? access = null, int? maxHandshakes = null) =>
+        TestCluster.StartAsync(
+            nodes,
+            limits: options => options with { MaxHandshakes = maxHandshakes ?? options.MaxHandshakes },
+            access: (access ?? new AccessOptions()) with { PasswordIterations = 1 });
+
+    public static async Task DoAsync<T>(this TestCluster cluster, T operation)
+        where T : IOperation
+    {
+        OperationResult result = await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(operation), default);
+        (result.Outcome, result.Reply.Refusal).ShouldBe((RequestOutcome.Replied, Refusal.None));
+    }
+
+    /// <summary>Adds a user with a permission in the default virtual host.</summary>
+    public static async Task AddUserAsync(this TestCluster cluster, string name, string configure, string write, string read)
+    {
+        await cluster.DoAsync(new SetUser(name) { PasswordHash = PasswordHash.Of(Password, iterations: 1) });
+        await cluster.DoAsync(new SetPermission(new Permission(name, 0, configure, write, read)));
+    }
+
+    public static async Task<IConnection> LogInAsync(
+        this TestCluster cluster, string user, string password = Password, string virtualHost = "/", uint node = 1)
+    {
+        IConnection connection = await new ConnectionFactory
+        {
+            UserName = user,
+            Password = password,
+            VirtualHost = virtualHost,
+            HostName = "127.0.0.1",
+            Port = cluster.PortOf(node),
+            AutomaticRecoveryEnabled = false,
+        }.CreateConnectionAsync();
+
+        // The client does not wait for connection.open-ok, so only a channel shows a refusal.
+        await (await connection.CreateChannelAsync()).CloseAsync();
+        return connection;
+    }
+}

@@ -1,0 +1,397 @@
+using System.Text;
+using RabbitMQ.Client;
+using RaftMQ.Cli.Migrate;
+using RaftMQ.Contracts;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Cli.Tests.Migrate;
+
+/// <summary><c>raftmq migrate</c> from one cluster in this process to another.</summary>
+public sealed class MigrationTests : IAsyncLifetime
+{
+    private TestBroker _source = null!;
+    private TestBroker _target = null!;
+
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() =>
+        (_source, _target) = (await TestBroker.StartAsync(), await TestBroker.StartAsync());
+
+    public async ValueTask DisposeAsync()
+    {
+        await _source.DisposeAsync();
+        await _target.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Messages_move_in_order_and_an_auto_delete_queue_survives()
+    {
+        await _source.FillAsync("jobs", Numbers(300));
+        await _source.FillAsync("short", Numbers(30), isAutoDelete: true);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Moved, report.SourceIsEmpty).ShouldBe((330, true));
+        (await _target.TakeAllAsync("jobs")).ShouldBe(Numbers(300));
+        (await _target.TakeAllAsync("short")).ShouldBe(Numbers(30));
+        (await _source.CountAsync("short", "ready")).ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData("--dry-run", "would move 3 messages of 2 queues; nothing was changed", 2)]
+    [InlineData("--queue=jobs", "moved 2 messages of 1 queue", 0)]
+    public async Task The_command_follows_its_options_and_prints_a_report(string option, string summary, int left)
+    {
+        await _source.FillAsync("jobs", ["a", "b"]);
+        await _source.FillAsync("other", ["c"]);
+
+        (int code, string output, string error) = await Commands.RunAsync(
+            "migrate", "--from", _source.AmqpUrl, "--from", _source.HttpUrl, "--to", _target.AmqpUrl, "--to", _target.HttpUrl,
+            option);
+
+        code.ShouldBe(0, error);
+        output.ShouldContain(summary);
+        (await _source.CountAsync("jobs", "ready")).ShouldBe(left);
+        (await _source.CountAsync("other", "ready")).ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_message_is_not_acknowledged_before_its_confirm_and_is_sent_again_after_a_lost_connection()
+    {
+        await _source.FillAsync("jobs", []);
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(async () => await _target.CountAsync("jobs", "ready") == 0, () => "no queue");
+        var pause = new TaskCompletionSource();
+        _target.Cluster.Node.Pause = pause.Task;
+
+        await _source.FillAsync("jobs", ["a"]);
+        await Eventually.TrueAsync(() => _target.Cluster.Node.Submitted.Contains(OperationKind.Publish), () => "no publish");
+
+        // The target drops the paused publish. An early acknowledgement would have lost the message.
+        (await _source.CountAsync("jobs", "held")).ShouldBe(1);
+        _target.Cluster.Node.IsRefusing = true;
+        pause.SetResult();
+        await Eventually.TrueAsync(() => _target.Cluster.Node.Refused > 0, () => "no refusal");
+        _source.Cluster.Node.Settles.ShouldBe(0);
+        _target.Cluster.Node.IsRefusing = false;
+
+        await Eventually.TrueAsync(async () => await _target.CountAsync("jobs", "ready") == 1, () => "it was not sent again");
+        await stop.CancelAsync();
+        (await running).SourceIsEmpty.ShouldBeTrue();
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a"]);
+    }
+
+    [Fact]
+    public async Task A_virtual_host_moves_with_its_users_and_a_message_keeps_its_sender_and_its_routing_key()
+    {
+        await _source.SendAsync("PUT", "api/vhosts/shop");
+        await _source.SendAsync("PUT", "api/users/alice", """{"password":"of-alice","tags":""}""");
+        await _source.SendAsync("PUT", "api/users/bob", """{"password":"of-bob-1","tags":""}""");
+        await _source.SendAsync("PUT", "api/permissions/shop/alice", """{"configure":".*","write":".*","read":".*"}""");
+        IChannel channel = await _source.OpenAsync("shop", "alice", "of-alice");
+        await channel.QueueDeclareAsync("a", true, false, false, cancellationToken: Cancelled);
+        await channel.QueueDeclareAsync("b", true, false, false, cancellationToken: Cancelled);
+        var properties =
+            new BasicProperties { UserId = "alice", Headers = new Dictionary<string, object?> { ["CC"] = new[] { "b" } } };
+        await channel.BasicPublishAsync("", "a", false, properties, "x"u8.ToArray(), Cancelled);
+        await channel.QueueDeclarePassiveAsync("b", Cancelled);
+
+        (await RunAsync(new() { VirtualHost = "shop", TargetHost = "store" })).Moved.ShouldBe(2);
+
+        IChannel moved = await _target.OpenAsync("store", "alice", "of-alice");
+        BasicGetResult copy = (await moved.BasicGetAsync("b", autoAck: true, Cancelled)).ShouldNotBeNull();
+        (copy.RoutingKey, copy.BasicProperties.UserId, copy.MessageCount).ShouldBe(("a", "alice", 0u));
+        copy.BasicProperties.Headers!.Keys.ShouldBe(["CC"]);
+        (await moved.MessageCountAsync("a", Cancelled)).ShouldBe(1u);
+        (await _target.GetAsync("api/users/bob")).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task The_user_of_the_command_keeps_its_password_and_its_permissions()
+    {
+        await _source.SendAsync("PUT", "api/users/admin", """{"password":"of-source","tags":"administrator"}""");
+        await _target.SendAsync("PUT", "api/users/admin", """{"password":"of-target","tags":"administrator"}""");
+        await _source.SendAsync("PUT", "api/permissions/%2F/admin", """{"configure":"","write":"","read":""}""");
+        await _target.SendAsync("PUT", "api/permissions/%2F/admin", """{"configure":".*","write":".*","read":".*"}""");
+        await _source.FillAsync("jobs", ["a"]);
+
+        MigrationReport report = await RunAsync(to: [_target.AmqpUrl.Replace("//", "//admin:of-target@"), _target.HttpUrl]);
+
+        report.Moved.ShouldBe(1);
+        report.Definitions.Warnings.Where(note => note.Name == "admin").Select(note => note.Kind)
+            .ShouldBe(["user", "permission"]);
+        (await _target.OpenAsync("/", "admin", "of-target")).IsOpen.ShouldBeTrue();
+    }
+
+    [Fact]
+    public async Task A_repeated_command_does_not_lower_a_limit_that_was_raised_at_the_target()
+    {
+        await _source.SendAsync("PUT", "api/policies/%2F/short", """{"pattern":"jobs","definition":{"max-length":2}}""");
+        await _source.FillAsync("jobs", ["a", "b"]);
+        await RunAsync();
+        await _target.SendAsync("PUT", "api/policies/%2F/short", """{"pattern":"jobs","definition":{"max-length":4}}""");
+        await _source.FillAsync("jobs", ["c", "d"]);
+
+        MigrationReport report = await RunAsync();
+
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a", "b", "c", "d"]);
+        report.Definitions.Warnings.ShouldContain(note => note.Kind == "policy" && note.Name == "short");
+    }
+
+    [Fact]
+    public async Task A_repeated_command_does_not_reset_a_permission_that_was_changed_at_the_target()
+    {
+        await _source.SendAsync("PUT", "api/users/alice", """{"password":"of-alice","tags":""}""");
+        await _source.SendAsync("PUT", "api/permissions/%2F/alice", """{"configure":"","write":"^a$","read":""}""");
+        await RunAsync();
+        await _target.SendAsync("PUT", "api/permissions/%2F/alice", """{"configure":"","write":"^b$","read":""}""");
+
+        MigrationReport report = await RunAsync();
+
+        $"{(await _target.GetAsync("api/permissions/%2F/alice"))?["write"]}".ShouldBe("^b$");
+        report.Definitions.Warnings.ShouldContain(note => note.Kind == "permission" && note.Name == "alice");
+    }
+
+    [Fact]
+    public async Task An_auto_delete_queue_with_a_consumer_is_not_copied()
+    {
+        await _source.FillAsync("events", [], isAutoDelete: true);
+        IChannel channel = await _source.OpenAsync();
+        await channel.QueueBindAsync("events", "amq.fanout", "", cancellationToken: Cancelled);
+        await channel.BasicConsumeAsync("events", autoAck: true, new AsyncDefaultBasicConsumer(channel), Cancelled);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Definitions.Accepted, await _target.CountAsync("events", "ready")).ShouldBe((true, null));
+    }
+
+    [Fact]
+    public async Task Following_copies_a_new_binding_and_reports_a_queue_that_has_vanished_at_the_target()
+    {
+        await _source.FillAsync("jobs", []);
+        await _source.FillAsync("short", ["a"], new() { ["x-expires"] = 600_000 });
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(
+            async () => (await _source.CountAsync("short", "ready"), await _source.CountAsync("short", "held")) == (0, 0),
+            () => "nothing has moved");
+
+        await _source.SendAsync("POST", "api/bindings/%2F/e/amq.fanout/q/jobs");
+        await _target.SendAsync("DELETE", "api/queues/%2F/short");
+        await stop.CancelAsync();
+
+        (await running).Left.ShouldHaveSingleItem().Why.ShouldContain("deleted at the target");
+        (await _target.GetAsync("api/bindings/%2F/e/amq.fanout/q/jobs"))!.AsArray().Count.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_full_queue_of_the_target_drops_nothing()
+    {
+        await _source.FillAsync("jobs", Numbers(3), new() { ["x-max-length"] = 3 });
+        await _target.FillAsync("jobs", ["old"], new() { ["x-max-length"] = 3 });
+
+        LeftMessages left = (await RunAsync()).Left.ShouldHaveSingleItem();
+
+        (left.Kind, left.Messages).ShouldBe(("ready", 1));
+        left.Why.ShouldContain("full");
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["old", "0", "1"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Messages_do_not_move_into_a_stream(bool isDryRun)
+    {
+        await _source.FillAsync("jobs", Numbers(3));
+        await _target.SendAsync("PUT", "v1/queues/jobs", """{"stream":true}""");
+
+        (await RunAsync(new() { IsDryRun = isDryRun })).Left.ShouldHaveSingleItem().Why.ShouldContain("is a stream");
+
+        (await _source.CountAsync("jobs", "ready"), await _target.CountAsync("jobs", "nextOffset")).ShouldBe((3, 0));
+    }
+
+    [Fact]
+    public async Task Messages_that_cannot_move_are_named()
+    {
+        await _target.SendAsync("PATCH", "v1/cluster/limits", """{"maxMessageBytes":2048}""");
+        await _source.FillAsync("jobs", ["held", new string('x', 3000), "small"]);
+        IChannel channel = await _source.OpenAsync();
+        await channel.BasicGetAsync("jobs", autoAck: false, Cancelled);
+        await channel.QueueDeclareAsync("own", cancellationToken: Cancelled);
+        await channel.BasicPublishAsync("", "own", Encoding.UTF8.GetBytes("x"), Cancelled);
+        await channel.QueueDeclarePassiveAsync("own", Cancelled);
+        await _source.SendAsync("PUT", "v1/queues/native", """{"maxFailures":3}""");
+        await _source.SendAsync("POST", "v1/queues/native/messages", """{"body":"x","delayMs":600000}""");
+
+        MigrationReport report = await RunAsync();
+
+        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}")
+            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "native 1 delayed", "own 1 exclusive"], ignoreOrder: true);
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["small"]);
+        ((int?)(await _target.GetAsync("v1/queues/native"))?["settings"]?["maxFailures"]).ShouldBe(3);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_stream_is_created_and_the_report_says_that_its_messages_and_offsets_stay(bool isDryRun)
+    {
+        await _source.FillAsync("log", Numbers(3), new() { ["x-queue-type"] = "stream" });
+        await _source.SendAsync("PUT", "v1/queues/empty", """{"stream":true}""");
+
+        MigrationReport report = await RunAsync(new() { IsDryRun = isDryRun });
+
+        report.Warnings.ShouldHaveSingleItem()
+            .ShouldStartWith("queues 'empty', 'log': the messages and stored offsets of a stream are NOT moved");
+        report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}").ShouldBe(["log 3 stream"]);
+        (report.SourceIsEmpty, await _source.CountAsync("log", "ready")).ShouldBe((false, 3));
+        (await _target.CountAsync("log", "nextOffset")).ShouldBe(isDryRun ? null : 0);
+    }
+
+    [Theory]
+    [InlineData("""{"maxPerGroup":1}""")]
+    [InlineData("""{"maxPerGroup":1,"maxMessages":1000}""")]
+    [InlineData("""{"maxPerGroup":1,"singleActiveConsumer":true}""")]
+    public async Task Each_group_moves_completely_and_in_order(string settings)
+    {
+        string[] bodies = [.. Numbers(40).Select(number => $"a{number}"), .. Numbers(10).Select(number => $"b{number}")];
+        await FillGroupsAsync(_source, settings, bodies);
+
+        MigrationReport report = await RunAsync();
+
+        (report.Moved, report.SourceIsEmpty, await _target.CountAsync("jobs", "blocked")).ShouldBe((50, true, 48));
+        await _target.SendAsync("PATCH", "v1/queues/jobs", """{"singleActiveConsumer":false}""");
+        (await _target.TakeAllAsync("jobs")).OrderBy(body => body[0]).ShouldBe(bodies);
+    }
+
+    [Fact]
+    public async Task A_group_stays_behind_its_held_message_and_other_groups_move()
+    {
+        await FillGroupsAsync(_source, """{"maxPerGroup":1}""", [.. Numbers(30).Select(number => $"a{number}"), "b0", "b1"]);
+        await (await _source.OpenAsync()).BasicGetAsync("jobs", autoAck: false, Cancelled);
+
+        MigrationReport report = await RunAsync();
+
+        report.Left.Select(left => $"{left.Messages} {left.Kind}").ShouldBe(["29 ready", "1 unacknowledged"]);
+        report.Left[0].Why.ShouldContain("blocks their group");
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["b0", "b1"]);
+    }
+
+    [Fact]
+    public async Task Blocked_messages_of_the_target_count_towards_its_limit()
+    {
+        const string Settings = """{"maxPerGroup":1,"maxMessages":3,"overflow":"drop-oldest"}""";
+        await FillGroupsAsync(_source, Settings, ["a2", "a3"]);
+        await FillGroupsAsync(_target, Settings, ["a0", "a1"]);
+
+        (await RunAsync()).Left.ShouldHaveSingleItem().Why.ShouldContain("full");
+
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a0", "a1", "a2"]);
+    }
+
+    [Fact]
+    public async Task A_dry_run_changes_nothing()
+    {
+        await _source.FillAsync("jobs", Numbers(3));
+
+        (await RunAsync(new() { IsDryRun = true })).Moved.ShouldBe(3);
+
+        (await _source.CountAsync("jobs", "ready"), await _target.CountAsync("jobs", "ready")).ShouldBe((3, null));
+    }
+
+    [CiFact]
+    public async Task Following_moves_a_new_queue_and_stops_without_duplicates()
+    {
+        await _source.FillAsync("first", ["a"]);
+        using var stop = new CancellationTokenSource();
+        Task<MigrationReport> running = RunAsync(new() { Follows = true }, stop: stop);
+        await Eventually.TrueAsync(async () => await _target.CountAsync("first", "ready") == 1, () => "nothing has moved");
+
+        await _source.FillAsync("later", Numbers(5000));
+        await Eventually.TrueAsync(async () => await _target.CountAsync("later", "ready") > 0, () => "the new queue is missing");
+        await stop.CancelAsync();
+        await running;
+
+        (await _source.CountAsync("later", "ready") + await _target.CountAsync("later", "ready")).ShouldBe(5000);
+    }
+
+    [Fact]
+    public async Task The_same_cluster_and_ports_of_different_clusters_are_refused()
+    {
+        (await Should.ThrowAsync<CommandFailedException>(RunAsync(to: [_source.AmqpUrl, _source.HttpUrl])))
+            .Message.ShouldContain("same cluster");
+        (await Should.ThrowAsync<CommandFailedException>(RunAsync(to: [_source.AmqpUrl, _target.HttpUrl])))
+            .Message.ShouldContain("another broker");
+    }
+
+    [Fact]
+    public async Task Messages_move_over_TLS_between_brokers_with_different_authorities()
+    {
+        await _source.FillAsync("jobs", ["a"]);
+        (TestAuthority ofSource, TestAuthority ofTarget) = (new(), new());
+        using var from = new TlsProxy(_source.Cluster.PortOf(1), ofSource.Node());
+        using var to = new TlsProxy(_target.Cluster.PortOf(1), ofTarget.Node());
+        using var fromCa = new ConfigurationFile(ofSource.Certificate.ExportCertificatePem());
+        using var toCa = new ConfigurationFile(ofTarget.Certificate.ExportCertificatePem());
+
+        (int code, _, string error) = await Commands.RunAsync(
+            "migrate", "--from", $"amqps://localhost:{from.Port}", "--from", _source.HttpUrl, "--from-ca", fromCa.Path,
+            "--to", $"amqps://localhost:{to.Port}", "--to", _target.HttpUrl, "--to-ca", toCa.Path);
+
+        code.ShouldBe(0, error);
+        (await _target.TakeAllAsync("jobs")).ShouldBe(["a"]);
+    }
+
+    [Theory]
+    [InlineData(503, true)]
+    [InlineData(403, false)]
+    public async Task A_move_continues_after_a_failure_of_the_target_but_not_after_a_refusal(int status, bool continues)
+    {
+        await _source.FillAsync("jobs", ["a"]);
+        await _target.FillAsync("jobs", []);
+
+        // Otherwise the command finds the real HTTP port of the target, and fails over to it.
+        _target.Cluster.BrokerOf(1).Monitor.Ports = [];
+        using FakeApi api = new FakeApi().On("GET /v1/queues/jobs?vhost=%2F", """{"code":"not-permitted"}""", status)
+            .On("GET /v1/queues/jobs?vhost=%2F", $"{await _target.GetAsync("v1/queues/jobs")}");
+        api.Fallback = async path => (await _target.GetAsync(path))?.ToJsonString();
+        await using var source =
+            new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, _source.HttpUrl], user => user));
+        await using var target = new RemoteBroker(BrokerAddress.Parse("--to", [_target.AmqpUrl, api.Url], user => user));
+        await Task.WhenAll(source.FindAsync(null, Cancelled), target.FindAsync(null, Cancelled));
+        var queue = new ListedQueue(new() { ["vhost"] = "/", ["name"] = "jobs" });
+        var move = new QueueMove(new(source, target, MaxMessageBytes: 100, Cancelled), queue, "/", isNative: false);
+
+        await move.PassAsync(TimeSpan.MaxValue);
+        move.Problem.ShouldNotBeNull();
+        move.IsInterrupted.ShouldBe(continues);
+        await move.PassAsync(TimeSpan.MaxValue);
+
+        (move.Problem is null).ShouldBe(continues);
+        (await _source.CountAsync("jobs", "ready")).ShouldBe(continues ? 0 : 1);
+        (await _target.CountAsync("jobs", "ready")).ShouldBe(continues ? 1 : 0);
+    }
+
+    /// <summary>Creates the queue "jobs". The first letter of a body is its group.</summary>
+    private static async Task FillGroupsAsync(TestBroker broker, string settings, string[] bodies)
+    {
+        await broker.SendAsync("PUT", "v1/queues/jobs", settings);
+        string messages = string.Join(',', bodies.Select(body => $$"""{"body":"{{body}}","group":"{{body[0]}}"}"""));
+        await broker.SendAsync("POST", "v1/queues/jobs/messages", $$"""{"messages":[{{messages}}]}""");
+    }
+
+    private static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
+
+    private async Task<MigrationReport> RunAsync(
+        MigrationOptions? options = null, string[]? to = null, CancellationTokenSource? stop = null)
+    {
+        await using var source =
+            new RemoteBroker(BrokerAddress.Parse("--from", [_source.AmqpUrl, _source.HttpUrl], user => user));
+        await using var target =
+            new RemoteBroker(BrokerAddress.Parse("--to", to ?? [_target.AmqpUrl, _target.HttpUrl], user => user));
+        var output = new MigrationOutput(TextWriter.Null, TextWriter.Null, isJson: false, isTerminal: false);
+        return await new Migration(source, target, options ?? new(), output).RunAsync(stop?.Token ?? Cancelled);
+    }
+}

@@ -1,0 +1,84 @@
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json.Nodes;
+using RabbitMQ.Client;
+using RaftMQ.Client.Login;
+
+namespace RaftMQ.Cli.Tests.Migrate;
+
+/// <summary>A cluster of one node in this process, with an AMQP port and an HTTP port.</summary>
+internal sealed class TestBroker(TestCluster cluster) : IAsyncDisposable
+{
+    private readonly HttpClient _http = new()
+    {
+        BaseAddress = cluster.Urls[0],
+        DefaultRequestHeaders = { Authorization = ClientCredentials.Basic("guest", "guest") },
+    };
+
+    private readonly List<IConnection> _connections = [];
+
+    public TestCluster Cluster => cluster;
+
+    public string AmqpUrl => $"amqp://127.0.0.1:{cluster.PortOf(1)}";
+
+    public string HttpUrl => $"{cluster.Urls[0]}";
+
+    public static async Task<TestBroker> StartAsync() => new(await TestCluster.StartAsync());
+
+    public async Task<IChannel> OpenAsync(string host = "/", string user = "guest", string password = "guest")
+    {
+        var factory = new ConnectionFactory { Uri = new(AmqpUrl), VirtualHost = host, UserName = user, Password = password };
+        _connections.Add(await factory.CreateConnectionAsync());
+        return await _connections[^1].CreateChannelAsync();
+    }
+
+    /// <summary>Declares a queue, and returns when it has a message for each body.</summary>
+    public async Task FillAsync(
+        string queue, IEnumerable<string> bodies, Dictionary<string, object?>? arguments = null, bool isAutoDelete = false)
+    {
+        IChannel channel = await OpenAsync();
+        await channel.QueueDeclareAsync(queue, durable: true, exclusive: false, isAutoDelete, arguments);
+        foreach (string body in bodies)
+        {
+            await channel.BasicPublishAsync("", queue, Encoding.UTF8.GetBytes(body));
+        }
+
+        await channel.QueueDeclarePassiveAsync(queue);
+    }
+
+    public async Task<List<string>> TakeAllAsync(string queue)
+    {
+        IChannel channel = await OpenAsync();
+        List<string> bodies = [];
+        while (await channel.BasicGetAsync(queue, autoAck: true) is { } message)
+        {
+            bodies.Add(Encoding.UTF8.GetString(message.Body.Span));
+        }
+
+        return bodies;
+    }
+
+    public async Task SendAsync(string method, string path, string json = "{}")
+    {
+        using var request = new HttpRequestMessage(new(method), path) { Content = JsonContent.Create(JsonNode.Parse(json)) };
+        using HttpResponseMessage response = await _http.SendAsync(request);
+        response.IsSuccessStatusCode.ShouldBeTrue(await response.Content.ReadAsStringAsync());
+    }
+
+    /// <summary>Returns null for a refusal.</summary>
+    public async Task<JsonNode?> GetAsync(string path)
+    {
+        using HttpResponseMessage response = await _http.GetAsync(path);
+        return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync()) : null;
+    }
+
+    /// <summary>A count of a queue, such as <c>ready</c>; null if the queue does not exist.</summary>
+    public async Task<int?> CountAsync(string queue, string state) => (int?)(await GetAsync($"v1/queues/{queue}"))?[state];
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_connections.Select(connection => connection.AbortAsync()));
+        _http.Dispose();
+        await cluster.DisposeAsync();
+    }
+}

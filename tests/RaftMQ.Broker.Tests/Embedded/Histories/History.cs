@@ -1,0 +1,179 @@
+using RabbitMQ.Client;
+
+namespace RaftMQ.Embedded.Tests.Histories;
+
+/// <summary>
+/// Clients of both protocols that publish, consume and read at the same time, while the broker gets full or loses nodes. The seed
+/// chooses the sizes, outcomes and faults. It cannot choose the order of the threads, so repeat a failed seed a few times.
+/// </summary>
+internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
+{
+    public const string Exchange = "all";
+    public const string Queue = "work";
+    public const string Stream = "log";
+    public const string FullQueue = "full";
+
+    private const string DeadQueue = "dead";
+    private const int Faults = 4;
+    private const int MessagesPerFault = 400;
+
+    private readonly Random _random = new(seed);
+    private readonly Ledger _ledger = new();
+    private readonly CancellationTokenSource _ended = new();
+    private readonly CancellationTokenSource _aborted = new(2 * Eventually.Patience);
+    private volatile int _allowedMessages = MessagesPerFault;
+
+    /// <summary>Whether nodes are killed or cut off. Without that, the oracle expects each delivery exactly once.</summary>
+    public bool HasCrashes => seed % 2 == 1;
+
+    /// <summary>Whether the broker is full at times.</summary>
+    public bool HasLimits => seed % 4 >= 2;
+
+    /// <summary>Whether publishers go on.</summary>
+    public bool Publishes => _ledger.Count < _allowedMessages;
+
+    public bool Consumes => !_ended.IsCancellationRequested;
+
+    /// <summary>Cancelled when all messages are settled.</summary>
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Cancelled if the history hangs.</summary>
+    public CancellationToken Aborted => _aborted.Token;
+
+    /// <summary>The next offset of the AMQP reader.</summary>
+    public long AmqpOffset { get; set; }
+
+    public static async Task RunAsync(int seed)
+    {
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { Nodes = seed % 3 == 0 ? 1 : 3 });
+        using var history = new History(seed, broker);
+        try
+        {
+            await history.RunAsync();
+        }
+        catch (Exception failure)
+        {
+            history._ledger.Findings.Enqueue($"{failure}");
+        }
+
+        await history._ended.CancelAsync();
+        await history._aborted.CancelAsync();
+        Assert.True(history._ledger.Findings.IsEmpty, $"seed {seed}:\n{string.Join('\n', history._ledger.Findings.Take(10))}");
+    }
+
+    public EmbeddedNode AnyNode(Random random) =>
+        random.GetItems([.. broker.Nodes.Where(node => !node.IsCutOff)], 1)[0];
+
+    public void Dispose()
+    {
+        _ended.Dispose();
+        _aborted.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        await DeclareAsync();
+        var amqp = new AmqpClients(this, _ledger);
+        using var http = new HttpClients(this, _ledger);
+        Task consumers = StartAll(
+            random => amqp.ConsumeAsync(random, inTransactions: false), random => amqp.ConsumeAsync(random, inTransactions: true),
+            amqp.ReadAsync, http.ConsumeAsync, random => http.ReadAsync(random, follows: true));
+        for (int fault = 1; fault <= Faults; fault++)
+        {
+            _allowedMessages = _ledger.Count + MessagesPerFault;
+            Task publishers = StartAll(amqp.PublishAsync, amqp.PublishAsync, http.PublishAsync);
+            int strikesAt = _allowedMessages - _random.Next(MessagesPerFault / 2, MessagesPerFault);
+            await SpinUntilAsync(() => _ledger.Count >= strikesAt || publishers.IsCompleted);
+            await StrikeAsync(http, isLimit: HasLimits && (!HasCrashes || fault % 2 == 0));
+            await publishers.WaitAsync(Aborted);
+        }
+
+        await Eventually.TrueAsync(async () => consumers.IsCompleted || await IsSettledAsync(), () => "messages stay unsettled");
+        List<int> stored = await http.ReadAsync(_random, follows: false);
+        await Eventually.TrueAsync(() => AmqpOffset == stored.Count, () => $"the AMQP reader stays at the offset {AmqpOffset}");
+        await _ended.CancelAsync();
+        await consumers;
+        _ledger.Judge(stored, await TakeDeadLettersAsync(), HasCrashes);
+    }
+
+    private async Task DeclareAsync()
+    {
+        await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
+        IChannel channel = await connection.CreateChannelAsync();
+        await channel.DeclareAsync(DeadQueue);
+        await channel.DeclareAsync(Queue, new() { ["x-dead-letter-exchange"] = "", ["x-dead-letter-routing-key"] = DeadQueue });
+        await channel.DeclareAsync(Stream, new() { ["x-queue-type"] = "stream" });
+        await channel.DeclareAsync(FullQueue, new() { ["x-max-length"] = 0, ["x-overflow"] = "reject-publish" });
+        await channel.ExchangeDeclareAsync(Exchange, ExchangeType.Fanout, durable: true);
+        await channel.QueueBindAsync(Queue, Exchange, "");
+        await channel.QueueBindAsync(Stream, Exchange, "");
+    }
+
+    private Task StartAll(params Func<Random, Task>[] clients) => Task.WhenAll(
+        [.. clients.Select(client => (client, random: new Random(_random.Next())))
+            .Select(each => Task.Run(() => each.client(each.random)))]);
+
+    /// <summary>A poll with pauses would miss the moment: the publishers need only milliseconds.</summary>
+    private async Task SpinUntilAsync(Func<bool> condition)
+    {
+        while (!condition())
+        {
+            Aborted.ThrowIfCancellationRequested();
+            await Task.Yield();
+        }
+    }
+
+    private async Task StrikeAsync(HttpClients http, bool isLimit)
+    {
+        EmbeddedNode node = _random.Next(2) == 0 ? broker.Leader : AnyNode(_random);
+        if (isLimit)
+        {
+            // The limit rises in steps, so that paused lists are stored in parts.
+            for (int step = 0; step < 4; step++)
+            {
+                await http.LimitAsync(_random, step == 0 ? 0 : await CountMessagesAsync() + _random.Next(80));
+                for (int pause = _random.Next(5, 20); pause > 0; pause--)
+                {
+                    await Eventually.PauseAsync();
+                }
+            }
+
+            await http.LimitAsync(_random, null);
+        }
+        else if (HasCrashes && broker.Nodes.Count > 1 && _random.Next(3) == 0)
+        {
+            await node.CutOffAsync();
+            await node.ReconnectAsync();
+        }
+        else if (HasCrashes)
+        {
+            await node.KillAsync();
+            await node.RestartAsync();
+        }
+    }
+
+    private async Task<int> CountMessagesAsync() => (int)(await Task.WhenAll(
+        ((string[])[Queue, Stream, DeadQueue]).Select(queue => broker.Client.GetQueueAsync(queue))))
+        .Sum(queue => queue.Ready + queue.Held);
+
+    private async Task<bool> IsSettledAsync()
+    {
+        if (await broker.Client.GetQueueAsync(Queue) is { Ready: 0, Held: > 0 } && HasCrashes)
+        {
+            await broker.AdvanceTimeAsync(HttpClients.Lease);
+        }
+
+        return await broker.Client.GetQueueAsync(Queue) is { Ready: 0, Held: 0, Delayed: 0 };
+    }
+
+    private async Task<List<int>> TakeDeadLettersAsync()
+    {
+        List<int> ids = [];
+        while (await broker.Client.ReceiveAsync(DeadQueue, maxMessages: 100) is { Count: > 0 } messages)
+        {
+            ids.AddRange(messages.Select(message => _ledger.Identify(message.Properties.MessageId, message.Body.Span).Id));
+        }
+
+        return ids;
+    }
+}

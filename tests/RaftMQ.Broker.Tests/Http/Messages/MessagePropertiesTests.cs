@@ -1,0 +1,124 @@
+using System.Text;
+using System.Text.Json;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Messages;
+
+/// <summary>Bodies of any type, headers and other properties of messages.</summary>
+public sealed class MessagePropertiesTests
+{
+    private const string Jobs = "/v1/queues/jobs";
+
+    [Fact]
+    public async Task A_message_comes_back_with_all_that_was_published()
+    {
+        await using Service service = await StartAsync();
+        const string Properties = "\"contentType\":\"text/csv\",\"headers\":{\"a\":\"x\",\"b\":-5,\"c\":1.5,\"d\":true},"
+            + "\"messageId\":\"m1\",\"correlationId\":\"c1\",\"replyTo\":\"r1\",\"type\":\"t1\"";
+
+        (await service.Post(Jobs + "/messages", $$"""{"body":"ä",{{Properties}}}""")).Status.ShouldBe(200);
+        Reply received = await service.Post(Jobs + "/receive");
+
+        received.Body.ShouldEndWith($$""""redelivered":false,{{Properties}},"body":"ä"}]}"""");
+    }
+
+    [Fact]
+    public async Task A_body_that_is_not_text_is_published_and_received_in_base64()
+    {
+        await using Service service = await StartAsync();
+        byte[] body = [.. Enumerable.Range(0, 100_000).Select(i => (byte)i)];
+
+        await service.Post(Jobs + "/messages", $$"""{"bodyBase64":"{{Convert.ToBase64String(body)}}"}""");
+        JsonElement message = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0];
+
+        message.TryGetProperty("body", out _).ShouldBeFalse();
+        message.GetProperty("bodyBase64").GetBytesFromBase64().ShouldBe(body);
+    }
+
+    [Theory]
+    [InlineData("", "text/csv", "text/csv")]
+    [InlineData("raw=true&", "application/json", "application/json")]
+    public async Task A_raw_body_is_the_message_and_comes_back_as_it_is(string query, string type, string received)
+    {
+        await using Service service = await StartAsync();
+        byte[] body = [0xFF, 0, .. Encoding.UTF8.GetBytes(new string('x', 50_000))];
+        byte[] request = RawRequest.Bytes(
+            $"POST {Jobs}/messages?{query}messageId=m%201&type=t&priority=2", body, $"Content-Type: {type}",
+            "RaftMQ-Header-Shop: 7");
+
+        Reply published = await RawRequest.SendAsync(service.Address, request);
+        JsonElement shown = (await service.Get(Jobs + "/messages?maxBodyBytes=0")).Json.GetProperty("messages")[0];
+        Reply message = await service.Post(Jobs + "/receive?raw=true");
+        Reply none = await service.Post(Jobs + "/receive?raw=true");
+
+        published.Status.ShouldBe(200);
+        (shown.GetProperty("messageId").GetString(), shown.GetProperty("type").GetString(),
+            shown.GetProperty("bodyBytes").GetInt32())
+            .ShouldBe(("m 1", "t", body.Length));
+        (message.Status, message.Header("Content-Type"), message.Header("RaftMQ-Header-Shop")).ShouldBe((200, received, "7"));
+        message.Header("Content-Length").ShouldBe(body.Length.ToString(null as IFormatProvider));
+        (message.Header("RaftMQ-Id"), message.Header("RaftMQ-Failures")).ShouldBe(
+            (published.Json.GetProperty("messages")[0].GetProperty("id").GetString(), "0"));
+        (none.Status, none.Body).ShouldBe((204, ""));
+        Reply settled = await service.Post(
+            Jobs + "/settle", $$"""{"outcome":"accept","receipts":["{{message.Header("RaftMQ-Receipt")}}"]}""");
+        settled.Body.ShouldBe("""{"results":["done"]}""");
+    }
+
+    [Fact]
+    public async Task Headers_that_HTTP_cannot_represent_are_left_out_of_a_raw_message()
+    {
+        await using Service service = await StartAsync();
+        await service.Post(
+            Jobs + "/messages",
+            """{"body":"m","contentType":"a\nb","headers":{"a b":"x","line":"a\r\nb","größe":1,"good":true}}""");
+
+        Reply message = await service.Post(Jobs + "/receive?raw=true");
+
+        message.Headers.Keys.Where(name => name.StartsWith("RaftMQ-Header-", StringComparison.Ordinal))
+            .ShouldBe(["RaftMQ-Header-good"]);
+        (message.Header("Content-Type"), message.Header("RaftMQ-Header-good")).ShouldBe(("application/octet-stream", "true"));
+    }
+
+    [Fact]
+    public async Task A_publish_without_confirmation_gets_a_response_before_it_is_done()
+    {
+        await using Service service = await StartAsync();
+        var leader = new TaskCompletionSource();
+        service.Node.Pause = leader.Task;
+
+        Reply reply = await service.Post(Jobs + "/messages?confirm=none", """{"body":"m"}""");
+
+        (reply.Status, reply.Body).ShouldBe((202, "{}"));
+        leader.SetResult();
+        (await service.Post(Jobs + "/receive", """{"waitMs":20000}""")).Json.GetProperty("messages").GetArrayLength().ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_dead_letter_says_which_queue_gave_it_up_and_why()
+    {
+        await using Service service = await StartAsync("""{"deadLetterQueue":"failed"}""");
+        await service.Put("/v1/queues/failed");
+        await service.Post(Jobs + "/messages", """{"body":"m"}""");
+        string receipt =
+            (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0].GetProperty("receipt").GetString()!;
+
+        await service.Post(Jobs + "/settle", $$"""{"outcome":"reject","receipts":["{{receipt}}"]}""");
+
+        JsonElement letter = (await service.Post("/v1/queues/failed/receive")).Json.GetProperty("messages")[0];
+        JsonElement death = letter.GetProperty("deaths")[0];
+        death.EnumerateObject().Select(field => field.Name).ShouldBe(["queue", "reason", "count", "firstMs"]);
+        (death.GetProperty("queue").GetString(), death.GetProperty("reason").GetString(), death.GetProperty("count").GetInt32())
+            .ShouldBe(("jobs", "rejected", 1));
+        JsonElement queue = (await service.Get(Jobs)).Json;
+        queue.GetProperty("moved").GetInt32().ShouldBe(1);
+        queue.GetProperty("settings").GetProperty("deadLetterQueue").GetString().ShouldBe("failed");
+    }
+
+    private static async Task<Service> StartAsync(string? settings = null)
+    {
+        Service service = await Service.StartAsync(new RaftMQ.Queues.EngineLimits());
+        (await service.Put(Jobs, settings)).Status.ShouldBe(201);
+        return service;
+    }
+}

@@ -1,0 +1,170 @@
+using System.Text.Json;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Messages;
+
+/// <summary>What becomes of received messages: <c>POST /v1/queues/{queue}/settle</c>.</summary>
+public sealed class SettlementTests
+{
+    private const string Jobs = "/v1/queues/jobs";
+
+    [Theory]
+    [InlineData("accept", "", 0, 0, 0, 0)]
+    [InlineData("extend", "", 0, 1, 0, 0)]
+    [InlineData("release", "", 1, 0, 0, 0)]
+    [InlineData("release", ",\"delayMs\":5", 0, 0, 1, 0)]
+    [InlineData("fail", "", 0, 0, 1, 0)]
+    [InlineData("fail", ",\"delayMs\":0", 1, 0, 0, 0)]
+    [InlineData("reject", "", 0, 0, 0, 1)]
+    public async Task Each_outcome_puts_the_message_where_it_belongs(
+        string outcome, string more, int ready, int held, int delayed, int parked)
+    {
+        await using Service service = await Service.StartAsync();
+        string receipt = await ReceiveOneAsync(service);
+
+        Reply reply = await SettleAsync(service, outcome, more, receipt);
+
+        (reply.Status, reply.Body).ShouldBe((200, """{"results":["done"]}"""));
+        JsonElement queue = (await service.Get(Jobs)).Json;
+        string[] places = ["ready", "held", "delayed", "parked"];
+        places.Select(place => queue.GetProperty(place).GetInt32()).ShouldBe([ready, held, delayed, parked]);
+    }
+
+    [Fact]
+    public async Task A_message_that_is_not_settled_in_time_returns_after_the_retry_delay_and_counts_a_failure()
+    {
+        await using Service service = await Service.StartAsync();
+        await ReceiveOneAsync(service, """{"visibilityTimeoutMs":5000}""");
+
+        await service.SkipTimeAsync(4_999);
+        (await service.Get(Jobs)).Json.GetProperty("held").GetInt32().ShouldBe(1);
+        await service.SkipTimeAsync(1);
+        (await service.Get(Jobs)).Json.GetProperty("delayed").GetInt32().ShouldBe(1);
+        await service.SkipTimeAsync(1_000);
+
+        JsonElement message = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0];
+        (message.GetProperty("failures").GetInt32(), message.GetProperty("redelivered").GetBoolean()).ShouldBe((1, true));
+    }
+
+    [Fact]
+    public async Task A_message_that_has_failed_too_often_is_parked_until_the_queue_is_redriven()
+    {
+        await using Service service = await Service.StartAsync();
+        string receipt = await ReceiveOneAsync(service, settings: """{"maxFailures":2,"retryDelayMs":0}""");
+        await SettleAsync(service, "fail", "", receipt);
+        await SettleAsync(service, "fail", "", await ReceiveAgainAsync(service));
+
+        (await service.Get(Jobs)).Json.GetProperty("parked").GetInt32().ShouldBe(1);
+        (await service.BodiesOf(Jobs)).ShouldBeEmpty();
+        Reply redriven = await service.Post(Jobs + "/redrive");
+
+        (redriven.Status, redriven.Body).ShouldBe((200, """{"messages":1}"""));
+        JsonElement message = (await service.Post(Jobs + "/receive")).Json.GetProperty("messages")[0];
+        message.GetProperty("failures").GetInt32().ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task Redriving_goes_on_until_all_parked_messages_are_ready()
+    {
+        await using Service service = await Service.StartAsync(new EngineLimits { MaxMessagesPerPurge = 2 });
+        await service.Put(Jobs);
+        await service.Post(
+            Jobs + "/messages", $$"""{"messages":[{{string.Join(',', Enumerable.Repeat("{\"body\":\"m\"}", 5))}}]}""");
+        Reply received = await service.Post(Jobs + "/receive", """{"maxMessages":5}""");
+        await SettleAsync(service, "reject", "", [.. received.Json.GetProperty("messages").EnumerateArray().Select(ReceiptOf)]);
+
+        (await service.Post(Jobs + "/redrive")).Body.ShouldBe("""{"messages":5}""");
+        (await service.Get(Jobs)).Json.GetProperty("ready").GetInt32().ShouldBe(5);
+    }
+
+    [Fact]
+    public async Task An_old_receipt_never_settles_the_delivery_of_another_client()
+    {
+        await using Service service = await Service.StartAsync();
+        string first = await ReceiveOneAsync(service, """{"visibilityTimeoutMs":1000}""", """{"retryDelayMs":0}""");
+        await service.SkipTimeAsync(1_000);
+        string second = await ReceiveAgainAsync(service);
+
+        Reply stale = await SettleAsync(service, "accept", "", first, second);
+
+        (stale.Status, stale.Reason).ShouldBe((409, "stale-receipt"));
+        stale.Detail.ShouldContain("1 of 2 receipts");
+        stale.Json.GetProperty("results").GetRawText().ShouldBe("""["stale","done"]""");
+        (await service.Get(Jobs)).Json.GetProperty("accepted").GetInt32().ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_late_accept_counts_while_nobody_else_has_the_message()
+    {
+        await using Service service = await Service.StartAsync();
+        string receipt = await ReceiveOneAsync(service, """{"visibilityTimeoutMs":1000}""");
+        await service.SkipTimeAsync(60_000);
+
+        (await SettleAsync(service, "accept", "", receipt)).Status.ShouldBe(200);
+        (await service.BodiesOf(Jobs)).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task For_a_removed_message_only_a_repeated_accept_succeeds()
+    {
+        await using Service service = await Service.StartAsync();
+        string receipt = await ReceiveOneAsync(service);
+        await SettleAsync(service, "accept", "", receipt);
+
+        Reply again = await SettleAsync(service, "accept", "", receipt);
+        Reply release = await SettleAsync(service, "release", "", receipt);
+
+        (again.Status, again.Body).ShouldBe((200, """{"results":["gone"]}"""));
+        (release.Status, release.Reason).ShouldBe((409, "stale-receipt"));
+        release.Json.GetProperty("results").GetRawText().ShouldBe("""["gone"]""");
+    }
+
+    [Fact]
+    public async Task A_receipt_of_another_queue_is_refused()
+    {
+        await using Service service = await Service.StartAsync();
+        string receipt = await ReceiveOneAsync(service);
+        await service.Put("/v1/queues/others");
+
+        Reply reply = await service.Post("/v1/queues/others/settle", $$"""{"outcome":"accept","receipts":["{{receipt}}"]}""");
+
+        (reply.Status, reply.Reason).ShouldBe((400, "bad-receipt"));
+        (await service.Get(Jobs)).Json.GetProperty("held").GetInt32().ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_receipt_of_a_deleted_queue_does_not_fit_the_next_one_of_its_name()
+    {
+        await using Service service = await Service.StartAsync();
+        string old = await ReceiveOneAsync(service);
+        await service.Node.SubmitAsync(
+            QueueRequest.Of(new DeleteQueue(QueueName.Of("jobs"))), TestContext.Current.CancellationToken);
+        string current = await ReceiveOneAsync(service);
+
+        int before = service.Node.Submitted.Count;
+        Reply reply = await SettleAsync(service, "release", "", old, current, old);
+
+        reply.Json.GetProperty("results").GetRawText().ShouldBe("""["gone","done","gone"]""");
+        service.Node.Submitted.Count.ShouldBe(before + 1, "a settle is executed as a whole");
+    }
+
+    /// <summary>Creates the queue with one message and receives it.</summary>
+    private static async Task<string> ReceiveOneAsync(Service service, string? receive = null, string? settings = null)
+    {
+        (await service.Put(Jobs, settings)).Status.ShouldBe(201);
+        (await service.Post(Jobs + "/messages", """{"body":"m"}""")).Status.ShouldBe(200);
+        return await ReceiveAgainAsync(service, receive);
+    }
+
+    private static async Task<string> ReceiveAgainAsync(Service service, string? receive = null) =>
+        ReceiptOf((await service.Post(Jobs + "/receive", receive)).Json.GetProperty("messages")[0]);
+
+    private static Task<Reply> SettleAsync(Service service, string outcome, string more, params string[] receipts) =>
+        service.Post(
+            Jobs + "/settle", $$"""{"outcome":"{{outcome}}","receipts":["{{string.Join("\",\"", receipts)}}"]{{more}}}""");
+
+    private static string ReceiptOf(JsonElement message) => message.GetProperty("receipt").GetString()!;
+}

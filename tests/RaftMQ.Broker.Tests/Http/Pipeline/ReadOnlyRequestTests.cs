@@ -1,0 +1,39 @@
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Pipeline;
+
+/// <summary>Requests that only read change nothing.</summary>
+public sealed class ReadOnlyRequestTests
+{
+    public static TheoryData<string> Paths =>
+        [.. Routes.All.Where(route => route.Method == "GET" && route.Path != "/message/{topic}").Select(route => route.Path)];
+
+    [CiTheory]
+    [MemberData(nameof(Paths))]
+    public async Task A_get_leaves_the_state_as_it_is(string path)
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Backup = ["piece"u8.ToArray()];
+        await service.Put("/v1/queues/jobs");
+        await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
+        await service.Put("/v1/exchanges/news", """{"type":"fanout"}""");
+        await service.Put("/v1/policies/limits", """{"pattern":"*","settings":{"maxMessages":9}}""");
+        await service.Put("/v1/users/shop");
+        await service.Put("/v1/queues/events", """{"stream":true}""");
+        await service.Put("/v1/queues/events/offsets/audit", """{"offset":0}""");
+        (ulong Hash, ulong Index) before = service.Node.State;
+
+        Reply reply = await service.Get(
+            path.Replace("{queue}/offsets", "events/offsets", StringComparison.Ordinal)
+                .Replace("{handle}", "1.0.1", StringComparison.Ordinal)
+                .Replace("{reader}", "audit", StringComparison.Ordinal)
+                .Replace("{queue}", "jobs", StringComparison.Ordinal)
+                .Replace("{exchange}", "news", StringComparison.Ordinal)
+                .Replace("{user}", "shop", StringComparison.Ordinal)
+                .Replace("{vhost}", "%2F", StringComparison.Ordinal)
+                .Replace("{policy}", "limits", StringComparison.Ordinal));
+
+        reply.Status.ShouldBe(200);
+        service.Node.State.ShouldBe(before);
+    }
+}

@@ -1,0 +1,173 @@
+using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using RaftMQ.Http.Pipeline;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Pipeline;
+
+/// <summary>Every route with every kind of credentials.</summary>
+public sealed partial class RoutePermissionTests
+{
+    private static readonly string[] _routes =
+        [.. Routes.All.Concat(Routes.Management).Select(route => $"{route.Method} {route.Path}")];
+
+    /// <summary>Requests that are permitted, but name something that is not there or may not change.</summary>
+    private static readonly string[] _unsuccessful =
+    [
+        "PUT /api/cluster-name", "GET /api/nodes/{node}/memory", "GET /api/global-parameters/{parameter}",
+        "PUT /api/global-parameters/{parameter}", "DELETE /api/global-parameters/{parameter}",
+        "PUT /api/parameters/{component}/{vhost}/{parameter}", "DELETE /api/parameters/{component}/{vhost}/{parameter}",
+        "GET /api/health/checks/port-listener/{port}",
+        "GET /api/health/checks/node-is-quorum-critical", "GET /api/health/checks/node-is-mirror-sync-critical",
+        "GET /api/nodes/{node}", "GET /api/connections/{connection}", "GET /api/connections/{connection}/channels",
+        "DELETE /api/connections/{connection}", "DELETE /v1/vhosts/{vhost}", "DELETE /api/vhosts/{vhost}", "PUT /v1/users/{user}",
+        "DELETE /v1/connections/{connection}", "DELETE /v1/connections/{connection}/channels/{channel}",
+        "GET /api/channels/{channel}",
+    ];
+
+    private readonly Dictionary<string, string> _tokens = [];
+    private readonly Dictionary<string, string> _values = new()
+    {
+        ["queue"] = "jobs",
+        ["topic"] = "jobs",
+        ["target"] = "jobs",
+        ["exchange"] = "events",
+        ["source"] = "events",
+        ["vhost"] = "%2F",
+        ["kind"] = "q",
+        ["key"] = "k",
+        ["policy"] = "short",
+        ["handle"] = "1.0.1",
+        ["reader"] = "audit",
+        ["binding"] = "1",
+        ["user"] = "somebody",
+        ["node"] = "2",
+        ["connection"] = "none",
+        ["channel"] = "1",
+        ["count"] = "1",
+        ["unit"] = "days",
+        ["port"] = "1",
+        ["protocols"] = "amqp",
+        ["pattern"] = "a",
+        ["flag"] = "quorum_queue",
+        ["component"] = "operator_policy",
+        ["parameter"] = "short",
+        ["limit"] = "max-connections",
+    };
+
+    /// <summary>Requests that only read share a node.</summary>
+    public static TheoryData<string> Groups =>
+        ["GET", .. _routes.Where(route => !route.StartsWith("GET ", StringComparison.Ordinal))];
+
+    [Fact]
+    public void The_test_has_exactly_the_routes_of_a_node() => ExpectedAccess.Routes.Keys.ShouldBe(_routes, ignoreOrder: true);
+
+    [Fact]
+    public void A_node_with_a_route_without_a_requirement_does_not_start()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.Services.AddRoutingCore();
+        builder.WebHost.UseKestrelCore();
+        using WebApplication app = builder.Build();
+        app.MapRead("/v1/new", _ => Task.CompletedTask);
+
+        Should.Throw<InvalidOperationException>(() => app.Complete())
+            .Message.ShouldContain("GET /v1/new");
+    }
+
+    [CiTheory]
+    [MemberData(nameof(Groups))]
+    public async Task Each_gets_the_expected_response_and_a_refusal_changes_nothing(string group)
+    {
+        await using SecuredService node = await SecuredService.StartAsync(options =>
+            options with { MaxFailedLogins = 9_999, MaxFailedLoginsPerAddress = 9_999, MaxFailedLoginsPerUser = 9_999 });
+        await FillAsync(node);
+        foreach (string route in _routes.Where(route => route == group || route.Split(' ')[0] == group))
+        {
+            string[] permitted = ExpectedAccess.Routes[route].Permitted;
+            (ulong, ulong) before = node.Http.Node.State;
+            foreach (string credential in ExpectedAccess.AllCredentials.Except(permitted))
+            {
+                int expected = ExpectedAccess.Invalid.Split(' ').Contains(credential) ? 401 : 403;
+                (await SendAsync(node, route, credential)).Status.ShouldBe(expected, $"{route} with {credential}");
+            }
+
+            node.Http.Node.State.ShouldBe(before, route);
+            node.Http.Node.Changes.ShouldBeEmpty(route);
+
+            // The first permitted user must succeed. This shows that the other users were refused for their permissions.
+            Reply first = await SendAsync(node, route, permitted[0]);
+            (first.Status < 300).ShouldBe(!_unsuccessful.Contains(route), $"{route}: {first.Status} {first.Body}");
+            foreach (string credential in permitted)
+            {
+                (await SendAsync(node, route, credential)).Status.ShouldNotBeOneOf([401, 403, 500], $"{route} with {credential}");
+            }
+        }
+    }
+
+    private async Task FillAsync(SecuredService node)
+    {
+        Service http = node.Http;
+        http.Node.ReportTwoMembers();
+        http.Node.ChangeEnds = new(Replica.Requests.ChangeOutcome.Done, null, null);
+        await http.Put("/v1/vhosts/other");
+        await http.Put("/v1/queues/jobs");
+        await http.Put("/v1/queues/history", """{"stream": true}""");
+        await http.Put("/v1/queues/history/offsets/audit", """{"offset": 0}""");
+        await http.Put("/v1/exchanges/events", """{"type": "direct"}""");
+        await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
+        await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
+        await http.Put("/api/operator-policies/%2F/short", """{"pattern": "^short", "definition": {"max-length": 5}}""");
+        await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}, {"body": "3"}]}""");
+        string parked = $"{(await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0].GetProperty("receipt")}";
+        await http.Post("/v1/queues/jobs/settle", $$"""{"outcome": "reject", "receipts": ["{{parked}}"]}""");
+        _values["receipt"] = (await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0]
+            .GetProperty("receipt").GetString()!;
+        await node.AddUserAsync("monitor", "monitor");
+        await node.AddUserAsync("operator", "operator");
+        await node.AddUserAsync("removed-user", "admin");
+        foreach (string user in new[] { "other-host", "no-name", "configure", "write", "read", "all", "somebody" })
+        {
+            await node.AddUserAsync(user);
+            string host = user == "other-host" ? "other" : "%2F";
+            await node.PermitAsync(user, Pattern("configure"), Pattern("write"), Pattern("read"), host);
+            string Pattern(string access) => user == access || user is "all" or "other-host" ? ".*" : "^other$";
+        }
+
+        await node.As("admin").Put("/api/topic-permissions/%2F/somebody/events", """{"write": "", "read": ""}""");
+        (_values["id"], _) = await node.AddTokenAsync("somebody");
+        (_, _tokens["admin-token"]) = await node.AddTokenAsync("admin");
+        (_, _tokens["expired-token"]) = await node.AddTokenAsync("admin", expiresInMs: 1_000);
+        (string revoked, _tokens["revoked-token"]) = await node.AddTokenAsync("admin");
+        _tokens["wrong-token"] = _tokens["admin-token"][..^1] + "x";
+
+        // All these tokens were valid once.
+        (await node.With(_tokens["expired-token"]).Get("/v1/users")).Status.ShouldBe(200);
+        (await node.With(_tokens["revoked-token"]).Delete($"/v1/tokens/{revoked}")).Status.ShouldBe(200);
+        (await node.As("removed-user").Delete("/v1/users/removed-user")).Status.ShouldBe(200);
+        node.Clock.AdvanceTo(TimeSpan.FromSeconds(1));
+    }
+
+    private Task<Reply> SendAsync(SecuredService node, string route, string credential)
+    {
+        Service http = credential switch
+        {
+            "none" => node.With(null),
+            "wrong-password" => node.As("admin", "wrong"),
+            "guest" => node.As("guest", "guest"),
+            _ => _tokens.TryGetValue(credential, out string? token) ? node.With(token) : node.As(credential),
+        };
+        string[] parts = Fill(QueueOfStreamRoute().Replace(route, "history")).Split(' ');
+        return http.Send(new HttpMethod(parts[0]), parts[1], ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
+
+        string Fill(string text) => Parameter().Replace(text, match => _values[match.Groups[1].Value]);
+    }
+
+    [GeneratedRegex(@"\{(\w+)\}")]
+    private static partial Regex Parameter();
+
+    [GeneratedRegex(@"\{queue\}(?=/read|/offsets)")]
+    private static partial Regex QueueOfStreamRoute();
+}

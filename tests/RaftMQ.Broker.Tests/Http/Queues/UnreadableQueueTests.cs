@@ -1,0 +1,62 @@
+using RaftMQ.Contracts;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Queues;
+
+/// <summary>A node whose replica hangs, or refuses reads because it is starting.</summary>
+public sealed class UnreadableQueueTests : IAsyncLifetime
+{
+    private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(200);
+
+    private readonly TaskCompletionSource<bool> _serves = new();
+    private Service _service = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _service = await Service.StartAsync();
+        await _service.Put("/v1/queues/jobs");
+        _service.Node.ServesLocalReads = _serves.Task;
+    }
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    [Fact]
+    public async Task Parallel_scrapes_start_one_read_and_those_of_queues_fail()
+    {
+        string[] paths = ["/metrics", "/metrics", "/metrics?queue=*", "/metrics?queue=jobs"];
+
+        Reply[] replies = await Task.WhenAll(paths.Select(path => _service.Get(path)));
+
+        _service.Node.LocalReads.ShouldBe(1);
+        replies.Select(reply => reply.Status).ShouldBe([200, 200, 503, 503]);
+        replies[2].Reason.ShouldBe(Reason.NotReady.Token);
+        _serves.SetResult(true);
+        (await _service.Get("/metrics?queue=*")).Body.ShouldContain("jobs");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_overview_goes_on_and_no_event_says_that_the_queue_is_gone(bool hangs)
+    {
+        _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
+        using EventReader events = await _service.Cluster.Clock.AdvanceUntilAsync(_service.Listen("?queue=jobs"), _step);
+
+        (await _service.Cluster.Clock.AdvanceUntilAsync(events.NamesAsync(2), _step)).ShouldBe(["overview", "overview"]);
+
+        _service.Node.ServesLocalReads = _serves.Task;
+        _serves.SetResult(true);
+        await events.NextAsync("queue");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_list_of_connections_names_the_node_as_unreachable(bool hangs)
+    {
+        _service.Node.ServesLocalReads = hangs ? _serves.Task : Task.FromResult(false);
+
+        (await _service.Cluster.Clock.AdvanceUntilAsync(_service.Get("/v1/connections"), _step))
+            .ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[1]}""");
+    }
+}

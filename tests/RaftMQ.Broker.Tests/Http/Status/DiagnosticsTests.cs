@@ -1,0 +1,122 @@
+using System.Text.Json;
+using RaftMQ.Consensus;
+using RaftMQ.Http.Connections;
+using RaftMQ.Node;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Status;
+
+public sealed class DiagnosticsTests
+{
+    [Fact]
+    public async Task A_node_reports_its_complete_status()
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.ReportTwoMembers();
+        service.Node.Status = service.Node.Status with
+        {
+            LastLog = new LogPosition(new LogIndex(9), new Term(3)),
+            CommitIndex = new LogIndex(8),
+            AppliedIndex = new LogIndex(7),
+            StateHash = ulong.MaxValue,
+            MessageCount = 5,
+        };
+
+        using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
+        JsonElement report = document.RootElement;
+
+        report
+            .EnumerateObject()
+            .Select(field => field.Name)
+            .ShouldBe([
+                "node",
+                "pid",
+                "version",
+                "cluster",
+                "clusterVersion",
+                "newestClusterVersion",
+                "incarnation",
+                "phase",
+                "problem",
+                "caughtUp",
+                "role",
+                "term",
+                "leader",
+                "lastLogIndex",
+                "lastLogTerm",
+                "commitIndex",
+                "appliedIndex",
+                "stateHash",
+                "messages",
+                "acceptsPublishes",
+                "diskFreeBytes",
+                "logSyncs",
+                "certificateDaysLeft",
+                "limits",
+                "waitingFor",
+                "members",
+            ]);
+        report.GetProperty("pid").GetInt32().ShouldBe(Environment.ProcessId);
+        report.GetProperty("cluster").GetString().ShouldBe("00000000000000000000000000000001");
+        report.GetProperty("incarnation").GetString().ShouldBe("0000000000000abc");
+        report.GetProperty("stateHash").GetString().ShouldBe("ffffffffffffffff");
+        report.GetProperty("appliedIndex").GetUInt64().ShouldBe(7UL);
+        report.GetProperty("members")[1].GetProperty("client").GetString().ShouldBe("127.0.0.1:8082");
+    }
+
+    [Fact]
+    public async Task A_node_reports_the_use_of_each_limit()
+    {
+        await using Service service = await Service.StartAsync(http: new HttpOptions { MaxConnections = 9 });
+        service.Node.RequestsUnderWay = (11, 12);
+        service.Node.Status = service.Node.Status with
+        {
+            MessageCount = 5,
+            Gauges = new NodeGauges(1, 2, 3, 6, 7, 8, 10, 99),
+            Limits = new RaftMQ.Queues.EngineLimits { MaxQueues = 71 },
+        };
+
+        using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
+
+        document.RootElement.GetProperty("diskFreeBytes").GetInt64().ShouldBe(99);
+        document
+            .RootElement.GetProperty("limits")
+            .EnumerateArray()
+            .Select(limit =>
+                $"{limit.GetProperty("name").GetString()} {limit.GetProperty("used").GetInt64()} of "
+                    + $"{limit.GetProperty("limit").GetRawText()}")
+            .ShouldBe([
+                "limits.maxQueues 1 of 71",
+                "limits.maxMessages 5 of 100000000",
+                "limits.maxBytes 2 of 1099511627776",
+                "limits.maxKeys 3 of 4000000",
+                "budgets.memoryBytes 8 of 700000000",
+                "budgets.diskBytes 10 of null",
+                "budgets.maxRequests 11 of 16384",
+                "budgets.maxRequestBytes 12 of 67108864",
+                "budgets.maxUncommittedEntries 6 of 65536",
+                "budgets.maxUncommittedBytes 7 of 67108864",
+                "http.maxConnections 1 of 9",
+                "http.maxLargeBodyBytes 0 of 134217728",
+            ]);
+        string[] settings = [.. Server.Configuration.Settings.All.Select(setting => setting.Key)];
+        document
+            .RootElement.GetProperty("limits")
+            .EnumerateArray()
+            .Select(limit => limit.GetProperty("name").GetString()!)
+            .ShouldBeSubsetOf(settings);
+    }
+
+    [Fact]
+    public async Task An_uninitialised_node_has_no_cluster_and_names_the_members_it_waits_for()
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Status = new NodeStatus { Phase = NodePhase.Uninitialised, WaitingFor = [new NodeId(2)] };
+
+        using JsonDocument document = JsonDocument.Parse((await service.Get("/v1/node")).Body);
+
+        document.RootElement.GetProperty("cluster").ValueKind.ShouldBe(JsonValueKind.Null);
+        document.RootElement.GetProperty("phase").GetString().ShouldBe("uninitialised");
+        document.RootElement.GetProperty("waitingFor")[0].GetInt32().ShouldBe(2);
+    }
+}

@@ -1,0 +1,184 @@
+using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Users;
+
+/// <summary>Users and tokens over HTTP, and the audit log.</summary>
+public sealed class UserTests : IAsyncLifetime
+{
+    private SecuredService _node = null!;
+
+    private Service Admin => _node.As("admin");
+
+    public async ValueTask InitializeAsync() => _node = await SecuredService.StartAsync();
+
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
+
+    [Fact]
+    public async Task A_user_is_created_changed_and_deleted()
+    {
+        (await Admin.Put("/v1/users/shop", "{}"))
+            .ShouldRespond(201, """{"user":"shop","role":"none","hasPassword":false,"permissions":[],"topicPermissions":[]}""");
+        (await Admin.Put("/v1/users/shop", "{}")).ShouldBeProblem(Reason.UserExists, "shop");
+        (await _node.As("shop", "").Get("/v1/whoami")).Status.ShouldBe(401);
+        await Admin.Put("/v1/users/shop/permissions/%2F", """{"read": "^a"}""");
+        (await Admin.Patch("/v1/users/shop", """{"password": "pass:wörd 1"}""")).ShouldRespond(
+            200,
+            """{"user":"shop","role":"none","hasPassword":true,"""
+            + """ "permissions":[{"vhost":"/","configure":"","write":"","read":"^a"}],"topicPermissions":[]}""".Trim());
+        await Admin.Patch("/v1/users/shop", """{"role": "monitor"}""");
+        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).ShouldRespond(200, """{"user":"shop","role":"monitor"}""");
+
+        await Admin.Patch("/v1/users/shop", """{"password": "password 2"}""");
+        (await _node.As("shop", "pass:wörd 1").Get("/v1/whoami")).Status.ShouldBe(401);
+        (await Admin.Delete("/v1/users/shop")).Status.ShouldBe(200);
+        (await Admin.Patch("/v1/users/shop", "{}")).ShouldBeProblem(Reason.NoSuchUser, "shop");
+    }
+
+    [Theory]
+    [InlineData("/v1/users/raftmq-node", "{}", "built in")]
+    [InlineData("/v1/users/a:b", "{}", "colons")]
+    [InlineData("/v1/users/a", """{"password": "short"}""", "8 to 256")]
+    [InlineData("/v1/users/a", """{"role": "root"}""", "monitor")]
+    [InlineData("/v1/users/admin/permissions/%2F", """{"read": "*"}""", "not a regular expression")]
+    public async Task Wrong_input_is_explained(string path, string body, string words) =>
+        (await Admin.Put(path, body)).ShouldBeProblem(Reason.BadValue, words);
+
+    [Fact]
+    public async Task The_first_administrator_does_not_come_back()
+    {
+        await _node.AddUserAsync("second", "admin");
+
+        (await _node.As("second").Delete("/v1/users/admin")).Status.ShouldBe(200);
+
+        (await Admin.Get("/v1/whoami")).Status.ShouldBe(401);
+    }
+
+    [Fact]
+    public async Task A_token_is_shown_once_works_as_a_password_and_goes_with_its_user()
+    {
+        await _node.AddUserAsync("shop");
+        (string id, string token) = await _node.AddTokenAsync("shop");
+
+        string listed = (await Admin.Get("/v1/tokens")).Body;
+        listed.ShouldContain(id);
+        listed.ShouldNotContain(token[^20..]);
+        (await _node.As("", token).Get("/v1/whoami")).Body.ShouldContain("shop");
+        await Admin.Delete("/v1/users/shop");
+        await _node.AddUserAsync("shop");
+        (await _node.With(token).Get("/v1/whoami")).ShouldBeProblem(Reason.NotAuthenticated, "revoked");
+    }
+
+    [Fact]
+    public async Task The_management_API_has_users_tags_and_permissions()
+    {
+        (await Admin.Put("/api/users/ops", """{"password": "password 1", "tags": "management, monitoring"}"""))
+            .Status.ShouldBe(201);
+        (await Admin.Get("/api/users/ops")).ShouldRespond(
+            200,
+            """{"name":"ops","tags":["management","monitoring"],"password_hash":"","""
+            + """ "hashing_algorithm":"rabbit_password_hashing_sha256","limits":{}}""".Trim());
+        (await Admin.Put("/api/users/ops", """{"tags": ["policymaker"]}""")).Status.ShouldBe(204);
+        (await _node.As("ops", "password 1").Get("/api/whoami")).ShouldRespond(200, """{"name":"ops","tags":["policymaker"]}""");
+        (await Admin.Put("/api/users/ops", """{"password_hash": "abc"}""")).Status.ShouldBe(400);
+
+        (await Admin.Put("/api/permissions/%2F/ops", """{"configure": "a", "write": "b", "read": "c"}""")).Status.ShouldBe(201);
+        (await Admin.Get("/api/permissions"))
+            .ShouldRespond(200, """[{"user":"ops","vhost":"/","configure":"a","write":"b","read":"c"}]""");
+        (await Admin.Delete("/api/permissions/%2F/ops")).Status.ShouldBe(204);
+        (await Admin.Get("/api/permissions/%2F/ops")).Status.ShouldBe(404);
+    }
+
+    [Fact]
+    public async Task The_audit_log_has_changes_and_refusals_and_no_secret()
+    {
+        await _node.AddUserAsync("shop");
+        (string id, string token) = await _node.AddTokenAsync("shop");
+        await Admin.Put("/v1/vhosts/test");
+        await Admin.Put("/v1/queues/jobs?vhost=test");
+        await Admin.Put("/v1/queues/jobs?vhost=test");
+        await Admin.Post("/v1/queues/jobs/messages?vhost=test", """{"body": "m"}""");
+        await Admin.Delete("/v1/cluster/members/2");
+        await _node.With(token).Get("/v1/users");
+        await _node.As("shop", "a wrong password").Get("/v1/users");
+        await _node.As("a password\nas the name").Get("/v1/users");
+
+        const string Change = "audit: admin from 127.0.0.1 (password):";
+        const string Wrong = "is refused: not-authenticated: the user or the password is wrong (0 earlier refusals not logged)";
+        _node.Audit.ShouldBe(
+        [
+            "audit: raftmq-node from 127.0.0.1 (admin.hash): set-user admin, role admin, new password; vhost \"\"; done",
+            $"{Change} set-user shop, role none, new password; vhost \"\"; done",
+            $"{Change} add-token {id} for shop; vhost \"\"; done",
+            $"{Change} create-virtual-host test; vhost \"\"; done",
+            $"{Change} declare-queue jobs; vhost \"test\"; done",
+            $"{Change} DELETE /v1/cluster/members/2; vhost \"\"; done",
+            "audit: shop from 127.0.0.1 is refused: not-permitted: \"shop\" needs the role admin (0 earlier refusals not logged)",
+            $"audit: shop from 127.0.0.1 {Wrong}",
+            $"audit: (unknown) from 127.0.0.1 {Wrong}",
+        ]);
+    }
+
+    [Theory]
+    [InlineData("/v1/cluster/members/2", "?forward=true", "done")]
+    [InlineData("/v1/connections/1-7", "?reason=secret", "no-such-connection")]
+    [InlineData("/api/connections/gone", "", "not-found")]
+    public async Task Removing_a_member_or_closing_a_connection_is_logged_with_its_outcome(
+        string path, string query, string outcome)
+    {
+        await Admin.Get("/v1/queues");
+        _node.Http.Cluster.Audit.Clear();
+
+        await Admin.Delete(path + query);
+
+        _node.Audit.ShouldBe([$"audit: admin from 127.0.0.1 (password): DELETE {path}; vhost \"\"; {outcome}"]);
+    }
+
+    [Theory]
+    [InlineData("purge", "purge-queue jobs")]
+    [InlineData("redrive", "redrive-queue jobs")]
+    public async Task A_purge_or_redrive_is_logged_only_if_it_finds_a_message(string action, string line)
+    {
+        await Admin.Put("/v1/queues/jobs");
+        _node.Http.Cluster.Audit.Clear();
+        (await Admin.Post($"/v1/queues/jobs/{action}")).Status.ShouldBe(200);
+        _node.Audit.ShouldBeEmpty();
+
+        await Admin.Post("/v1/queues/jobs/messages", """{"body": "m"}""");
+        string? receipt = (await Admin.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0]
+            .GetProperty("receipt").GetString();
+        string outcome = action == "purge" ? "release" : "reject";
+        (await Admin.Post("/v1/queues/jobs/settle", $$"""{"outcome": "{{outcome}}", "receipts": ["{{receipt}}"]}"""))
+            .Status.ShouldBe(200);
+        await Admin.Post($"/v1/queues/jobs/{action}");
+
+        _node.Audit.ShouldHaveSingleItem().ShouldContain(line);
+    }
+
+    [Fact]
+    public async Task A_flood_of_refusals_is_counted_and_not_logged()
+    {
+        for (int i = 0; i < 50; i++)
+        {
+            await _node.With(null).Get("/v1/users");
+        }
+
+        _node.Audit.Count.ShouldBe(20);
+        _node.Clock.AdvanceTo(TimeSpan.FromSeconds(1));
+        await _node.With(null).Get("/v1/users");
+        _node.Audit[^1].ShouldEndWith("(30 earlier refusals not logged)");
+    }
+
+    [CiFact]
+    public void A_hash_has_the_current_strength_and_fits_only_its_password()
+    {
+        string hash = PasswordHash.Of("password 1");
+
+        hash.ShouldStartWith("pbkdf2-sha256$600000$");
+        PasswordHash.OfNothing().ShouldStartWith("pbkdf2-sha256$600000$");
+        PasswordHash.Matches("password 1", hash).ShouldBeTrue();
+        PasswordHash.Matches("password 2", hash).ShouldBeFalse();
+        PasswordHash.Matches("", "").ShouldBeFalse();
+    }
+}

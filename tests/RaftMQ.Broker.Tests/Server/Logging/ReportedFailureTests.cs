@@ -1,0 +1,35 @@
+using System.Diagnostics;
+using RaftMQ.Testing.Processes;
+
+namespace RaftMQ.Server.Tests.Logging;
+
+/// <summary>What a node writes about failures on other threads.</summary>
+public sealed class ReportedFailureTests : NodeProcessTestBase
+{
+    [CiFact]
+    public async Task A_failed_export_is_logged_without_the_address_of_the_collector()
+    {
+        Process node = StartProgram(
+            "env", "OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:1/secret", "OTEL_METRIC_EXPORT_INTERVAL=100",
+            ProgramPath, "serve", "--config", ServeFile().Path);
+
+        (await UntilSaid(node, "an OTLP export has failed")).ShouldNotContain("/secret");
+    }
+
+    [CiFact]
+    public async Task An_unhandled_exception_is_reported_as_an_internal_error()
+    {
+        ConfigurationFile file = ServeFile();
+        string now = Path.Combine(file.Folder, "now");
+        Process node = StartProgram(
+            "env", $"DOTNET_STARTUP_HOOKS={typeof(StartupHook).Assembly.Location}", $"{StartupHook.CrashFile}={now}",
+            ProgramPath, "serve", "--config", file.Path);
+
+        // After its first line, the program has its handler.
+        await node.StandardError.ReadLineAsync(Cancelled);
+        await File.WriteAllTextAsync(now, "", Cancelled);
+
+        await UntilSaid(node, "raftmq: internal error, please report it: System.InvalidOperationException: a test wants it");
+        (await EndOf(node)).ShouldBe(1);
+    }
+}
