@@ -8,7 +8,7 @@ using Xunit.v3;
 // Every test project compiles this file.
 
 /// <summary>
-/// How thorough the tests are. <c>dotnet test</c> is quick. With RAFTMQ_FULL_TESTS=true it also runs the tests with
+/// How thorough the tests are. <c>dotnet test</c> is quick. With FULL_TESTS=true it also runs the tests with
 /// <see cref="CiFactAttribute"/>, and tries all cases. A class that uses this one needs <see cref="SampledAttribute"/>.
 /// </summary>
 internal static class Effort
@@ -18,7 +18,7 @@ internal static class Effort
     /// </summary>
     public static readonly KeyValuePair<string, string>[] Traits = [new("Category", "CI")];
 
-    public static bool IsFull { get; } = Environment.GetEnvironmentVariable("RAFTMQ_FULL_TESTS") == "true";
+    public static bool IsFull { get; } = Environment.GetEnvironmentVariable("FULL_TESTS") == "true";
 
     /// <summary>The full number, or else a tenth of it, rounded up.</summary>
     public static int Of(int full) => IsFull ? full : (full + 9) / 10;

@@ -217,7 +217,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
 
         long movedBefore = Moved;
-        var target = new TargetQueue(await context.Target.OpenChannelAsync(targetHost, hasConfirms: true), queue.Name);
+        await using var target =
+            new TargetQueue(await context.Target.OpenChannelAsync(targetHost, hasConfirms: true), queue.Name);
         try
         {
             _source ??= new SourceQueue(await context.Source.OpenChannelAsync(queue.VirtualHost), queue.Name);
@@ -242,8 +243,6 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             {
                 _source!.PutBack(message with { IsRepeated = true });
             }
-
-            await target.CloseAsync();
         }
     }
 

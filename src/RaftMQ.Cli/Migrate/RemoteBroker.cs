@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
 using RaftMQ.Client;
@@ -52,7 +53,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
 
     /// <summary>Whether an exception comes from a broker or from the network, and not from a bug.</summary>
     public static bool IsRemote(Exception failure) => failure is RabbitMQClientException or IOException or TimeoutException
-        or OperationCanceledException or CommandFailedException or ObjectDisposedException;
+        or OperationCanceledException or CommandFailedException or ObjectDisposedException or ChannelClosedException;
 
     /// <summary>The reply code with which the broker has closed a channel or a connection; null for other failures.</summary>
     public static ushort? CodeOf(Exception failure) => failure is OperationInterruptedException closed
@@ -62,7 +63,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
     public static string TextOf(Exception failure) => failure switch
     {
         OperationInterruptedException { ShutdownReason: { Initiator: ShutdownInitiator.Peer } reason } => reason.ReplyText,
-        OperationInterruptedException => "the connection is lost",
+        OperationInterruptedException or ChannelClosedException => "the connection is lost",
         OperationCanceledException or TimeoutException => "no response in time",
         System.Security.Authentication.AuthenticationException => "its certificate is not trusted, or it has no TLS",
         AuthenticationFailureException or CommandFailedException or { InnerException: null } => failure.Message.TrimEnd('.'),

@@ -2,12 +2,13 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
 using RabbitMQ.Client;
+using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>Publishes to exactly one queue, on a channel of its own, and tells which messages are confirmed.</summary>
-internal sealed class TargetQueue
+internal sealed class TargetQueue : IAsyncDisposable
 {
     /// <summary>The beginning of the names of the exchanges that keep the routing keys of moved messages.</summary>
     public const string ExchangePrefix = "raftmq.moved.";
@@ -17,6 +18,7 @@ internal sealed class TargetQueue
     private readonly Channel<(ulong Number, bool IsMultiple, string? Refusal)> _results =
         Channel.CreateUnbounded<(ulong, bool, string?)>();
 
+    private readonly CancellationTokenSource _closed = new();
     private readonly SortedDictionary<ulong, TakenMessage> _sent = [];
     private readonly SortedDictionary<ulong, TakenMessage> _refused = [];
     private ulong _lastNumber;
@@ -35,7 +37,7 @@ internal sealed class TargetQueue
             Task.FromResult(_results.Writer.TryWrite((ack.DeliveryTag, ack.Multiple, _returned)));
         channel.BasicNacksAsync += (_, nack) =>
             Task.FromResult(_results.Writer.TryWrite((nack.DeliveryTag, nack.Multiple, "it has refused a message (basic.nack)")));
-        channel.ChannelShutdownAsync += (_, _) => Task.FromResult(_results.Writer.TryComplete());
+        channel.ChannelShutdownAsync += OnShutdownAsync;
     }
 
     /// <summary>The number of messages whose result is not known.</summary>
@@ -68,7 +70,16 @@ internal sealed class TargetQueue
         _sent.Add(++_lastNumber, message);
         _sentBytes += message.Body.Length;
         string exchange = isDirect ? "" : _exchange ??= await DeclareExchangeAsync();
-        await _channel.BasicPublishAsync(exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body);
+        try
+        {
+            // Without the token, a publish that waits for space in RabbitMQ.Client's send queue can outlive its connection.
+            await _channel.BasicPublishAsync(
+                exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body, _closed.Token);
+        }
+        catch (OperationCanceledException) when (_channel.CloseReason is { } reason)
+        {
+            throw new AlreadyClosedException(reason);
+        }
     }
 
     /// <summary>Returns the next message that the target has confirmed, of the results that have arrived.</summary>
@@ -115,8 +126,10 @@ internal sealed class TargetQueue
         }
     }
 
-    public async Task CloseAsync()
+    public async ValueTask DisposeAsync()
     {
+        _channel.ChannelShutdownAsync -= OnShutdownAsync;
+        _closed.Dispose();
         try
         {
             // A paused publish would hold up the close. The end of the connection closes such a channel.
@@ -126,6 +139,12 @@ internal sealed class TargetQueue
         {
             // The connection is gone.
         }
+    }
+
+    private Task OnShutdownAsync(object sender, ShutdownEventArgs reason)
+    {
+        _results.Writer.TryComplete();
+        return _closed.CancelAsync();
     }
 
     /// <summary>
