@@ -48,8 +48,9 @@ internal sealed class HttpClients(History history, Ledger ledger) : IDisposable
             foreach (IGrouping<Fate, string> group in receipts)
             {
                 string outcome = group.Key switch { Fate.Accept => "accept", Fate.Reject => "reject", _ => "release" };
-                JsonNode settled =
-                    (await PostAsync(random, $"queues/{History.Queue}/settle", new { outcome, receipts = group }))!;
+                JsonNode settled = (await PostAsync(random, $"queues/{History.Queue}/settle", new Settlements(outcome, group)))!;
+
+                // After a crash, the history advances the time. That also ends the leases that this client still holds.
                 ledger.Require(
                     history.HasCrashes || settled["results"]!.AsArray().All(result => (string?)result == "done"),
                     $"a settlement has the results {settled.ToJsonString()}");
@@ -106,8 +107,9 @@ internal sealed class HttpClients(History history, Ledger ledger) : IDisposable
                 using HttpResponseMessage response = await _http.SendAsync(request, history.Aborted);
                 string text = await response.Content.ReadAsStringAsync();
 
-                // A list of which only a part is stored has the status 409, and a result for each message.
-                if (response.IsSuccessStatusCode || (response.StatusCode == HttpStatusCode.Conflict && body is Publishes))
+                // A list that succeeds only in part has the status 409, and a result for each element. The caller judges them.
+                if (response.IsSuccessStatusCode
+                    || (response.StatusCode == HttpStatusCode.Conflict && body is Publishes or Settlements))
                 {
                     return JsonNode.Parse(text);
                 }
@@ -130,4 +132,6 @@ internal sealed class HttpClients(History history, Ledger ledger) : IDisposable
     }
 
     private sealed record Publishes(IEnumerable<object> Messages);
+
+    private sealed record Settlements(string Outcome, IEnumerable<string> Receipts);
 }
