@@ -10,7 +10,7 @@ using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Client.Tests;
 
-/// <summary>Which nodes <c>raftmq cluster</c> calls. The tests use real ports with nodes that report a made-up cluster.</summary>
+/// <summary>Which nodes <c>raftmq cluster</c> calls. The nodes are stubs that listen on real ports.</summary>
 public sealed class ClusterClientTests : IAsyncLifetime
 {
     private const string Nowhere = "127.0.0.1:1";
