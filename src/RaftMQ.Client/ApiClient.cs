@@ -35,15 +35,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     private bool _hasChosen = nodes.Count == 1;
     private bool _isDisposed;
 
-    /// <summary>
-    /// Whether the client retries even if no node has ever responded. An application needs this, because it may start before its
-    /// cluster. A command looks for a node that is ready instead, and reports a wrong address at once.
-    /// </summary>
-    public bool WaitsForCluster { get; init; }
-
-    /// <summary>
-    /// How long a request is retried. With <see cref="WaitsForCluster"/>, the time runs from the first failure.
-    /// </summary>
+    /// <summary>How long a request is retried. For an application, the time runs from the first failure.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(MaxRetrySeconds);
 
     /// <summary>The default timeout of one attempt. A minute is enough for a purge of many messages.</summary>
@@ -109,17 +101,17 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     internal async Task<ApiReply<T>> SendAsync<T>(ApiRequest request, CancellationToken cancellation)
         where T : class
     {
-        if (!WaitsForCluster)
+        if (credentials.IsOfCommand)
         {
             await ChooseNodeAsync(cancellation);
         }
 
-        long? began = WaitsForCluster ? null : Clock.GetTimestamp();
+        long? began = credentials.IsOfCommand ? Clock.GetTimestamp() : null;
         return new ApiReply<T>(await RetryAsync(
             () => SendToCurrentNodeAsync(request, cancellation), MayRetry, (int)RetryTimeout.TotalSeconds, cancellation,
             attemptsInARow: nodes.Count));
 
-        bool MayRetry(ApiReply reply) => (WaitsForCluster || !_responded.IsEmpty)
+        bool MayRetry(ApiReply reply) => !(credentials.IsOfCommand && _responded.IsEmpty)
             && (reply.Kind == ReplyKind.Unavailable || request.IsIdempotent)
             && Clock.GetElapsedTime(began ??= Clock.GetTimestamp()) + RetryInterval <= RetryTimeout;
     }
@@ -216,7 +208,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
             Interlocked.CompareExchange(ref _currentNode, (index + 1) % nodes.Count, index);
         }
 
-        return WaitsForCluster ? reply : WithAdvice(reply, nodes[index]);
+        return credentials.IsOfCommand ? WithAdvice(reply, nodes[index]) : reply;
     }
 
     private static ApiReply NoResponse(Uri node, bool wasSent, string why) =>

@@ -29,7 +29,6 @@ public sealed partial class RaftMQClient : IDisposable
         _log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger<RaftMQClient>();
         _api = new ApiClient([.. options.Nodes], options.ToCredentials(), LogRetry)
         {
-            WaitsForCluster = true,
             VirtualHost = options.VirtualHost,
             RequestTimeout = options.RequestTimeout,
             RetryTimeout = options.RetryTimeout,

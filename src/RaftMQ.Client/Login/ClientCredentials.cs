@@ -27,7 +27,10 @@ internal sealed class ClientCredentials
     /// <summary>Whether a password or a token may go to other machines in clear text.</summary>
     public bool AllowsInsecure { get; init; }
 
-    /// <summary>Whether errors get advice for the command line. Otherwise an application is the caller.</summary>
+    /// <summary>
+    /// Whether the caller is a command. A command looks for a node that is ready, reports a wrong address at once, and gets
+    /// advice about its options. An application may start before its cluster, so it retries even if no node has ever responded.
+    /// </summary>
     public bool IsOfCommand { get; init; } = true;
 
     /// <summary>The connect timeout. It includes the TLS handshake, which takes seconds on a busy machine.</summary>

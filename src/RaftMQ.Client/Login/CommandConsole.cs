@@ -20,7 +20,7 @@ internal static class CommandConsole
 
     public static TextWriter Error => Redirection?.Error ?? Console.Error;
 
-    public static TextReader In => Redirection is null ? Console.In : new StreamReader(Redirection.Input);
+    public static TextReader In => Redirection?.In ?? Console.In;
 
     public static bool IsInputRedirected => Redirection is not null || Console.IsInputRedirected;
 
@@ -42,6 +42,8 @@ internal static class CommandConsole
 /// </summary>
 internal sealed record Redirection(Stream Input, Stream Output, TextWriter Error, IReadOnlyDictionary<string, string> Variables)
 {
+    public TextReader In { get; } = new StreamReader(Input);
+
     /// <summary>Writes to <see cref="Output"/> in UTF-8, without a buffer.</summary>
     public TextWriter Out { get; } = TextWriter.Synchronized(new StreamWriter(Output) { AutoFlush = true });
 }
