@@ -30,6 +30,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
     /// <summary>A consumer that gets nothing for so long has emptied the queue.</summary>
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(2);
 
+    private readonly ChannelSender _sender = new(channel);
     private readonly Stack<TakenMessage> _front = [];
     private Subscription? _subscription;
     private int _largestBytes = 1;
@@ -93,7 +94,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public ValueTask AcknowledgeAsync(TakenMessage message) => channel.BasicAckAsync(message.Tag, multiple: false);
+    public Task AcknowledgeAsync(TakenMessage message) => _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
 
     /// <summary>Closes the channel. The source takes the unacknowledged messages back.</summary>
     public async Task CloseAsync()

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Threading.Channels;
 using RabbitMQ.Client;
-using RabbitMQ.Client.Events;
 using RabbitMQ.Client.Exceptions;
 
 namespace RaftMQ.Cli.Migrate;
@@ -14,11 +13,11 @@ internal sealed class TargetQueue : IAsyncDisposable
     public const string ExchangePrefix = "raftmq.moved.";
 
     private readonly IChannel _channel;
+    private readonly ChannelSender _sender;
     private readonly string _name;
     private readonly Channel<(ulong Number, bool IsMultiple, string? Refusal)> _results =
         Channel.CreateUnbounded<(ulong, bool, string?)>();
 
-    private readonly CancellationTokenSource _closed = new();
     private readonly SortedDictionary<ulong, TakenMessage> _sent = [];
     private readonly SortedDictionary<ulong, TakenMessage> _refused = [];
     private ulong _lastNumber;
@@ -37,7 +36,8 @@ internal sealed class TargetQueue : IAsyncDisposable
             Task.FromResult(_results.Writer.TryWrite((ack.DeliveryTag, ack.Multiple, _returned)));
         channel.BasicNacksAsync += (_, nack) =>
             Task.FromResult(_results.Writer.TryWrite((nack.DeliveryTag, nack.Multiple, "it has refused a message (basic.nack)")));
-        channel.ChannelShutdownAsync += OnShutdownAsync;
+        channel.ChannelShutdownAsync += (_, _) => Task.FromResult(_results.Writer.TryComplete());
+        _sender = new ChannelSender(channel);
     }
 
     /// <summary>The number of messages whose result is not known.</summary>
@@ -70,16 +70,8 @@ internal sealed class TargetQueue : IAsyncDisposable
         _sent.Add(++_lastNumber, message);
         _sentBytes += message.Body.Length;
         string exchange = isDirect ? "" : _exchange ??= await DeclareExchangeAsync();
-        try
-        {
-            // Without the token, a publish that waits for space in RabbitMQ.Client's send queue can outlive its connection.
-            await _channel.BasicPublishAsync(
-                exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body, _closed.Token);
-        }
-        catch (OperationCanceledException) when (_channel.CloseReason is { } reason)
-        {
-            throw new AlreadyClosedException(reason);
-        }
+        await _sender.SendAsync(
+            _channel.BasicPublishAsync(exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body));
     }
 
     /// <summary>Returns the next message that the target has confirmed, of the results that have arrived.</summary>
@@ -128,8 +120,6 @@ internal sealed class TargetQueue : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _channel.ChannelShutdownAsync -= OnShutdownAsync;
-        _closed.Dispose();
         try
         {
             // A paused publish would hold up the close. The end of the connection closes such a channel.
@@ -139,12 +129,6 @@ internal sealed class TargetQueue : IAsyncDisposable
         {
             // The connection is gone.
         }
-    }
-
-    private Task OnShutdownAsync(object sender, ShutdownEventArgs reason)
-    {
-        _results.Writer.TryComplete();
-        return _closed.CancelAsync();
     }
 
     /// <summary>
