@@ -219,16 +219,18 @@ public sealed class EmbeddedNode
         _broker.Nodes.Where(node => node != this).ToDictionary(node => new NodeId((uint)node.Id), node => $"{node._peers}");
 
     /// <summary>
-    /// Takes a free port from the system. On Linux the socket stays bound, so that no other program gets the port while the node
-    /// is killed. The node can still listen there, because .NET sets SO_REUSEADDR (socket(7)).
+    /// Takes a free port from the system. The socket stays bound without listening, so that no other socket gets the port before
+    /// the node starts, or while it is killed. The node can still listen there: on Linux because .NET sets SO_REUSEADDR
+    /// (socket(7)), and on Windows because a specific address may share the port of the wildcard address. macOS would not refuse
+    /// connections to such a port, so there the port is released.
     /// </summary>
     private IPEndPoint ReservePort()
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         _reservations.Add(socket);
-        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var address = (IPEndPoint)socket.LocalEndPoint!;
-        if (!OperatingSystem.IsLinux())
+        socket.Bind(new IPEndPoint(OperatingSystem.IsWindows() ? IPAddress.Any : IPAddress.Loopback, 0));
+        var address = new IPEndPoint(IPAddress.Loopback, ((IPEndPoint)socket.LocalEndPoint!).Port);
+        if (OperatingSystem.IsMacOS())
         {
             socket.Dispose();
         }
