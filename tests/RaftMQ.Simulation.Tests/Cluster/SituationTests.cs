@@ -2,7 +2,7 @@ using RaftMQ.Simulation.Runs;
 
 namespace RaftMQ.Simulation.Tests.Cluster;
 
-/// <summary>A situation is counted only if it really happened.</summary>
+/// <summary>A situation is counted only if it really happened. The tier T1 requires that each situation happens.</summary>
 public sealed class SituationTests
 {
     [CiFact]
@@ -15,20 +15,5 @@ public sealed class SituationTests
             .Select(seed =>
                 new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Without = without, SegmentBytes = 8 << 20 })
             .ShouldAllBe(options => SimulationRunner.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] == 0);
-    }
-
-    [CiFact]
-    public void A_power_failure_can_separate_a_term_from_its_log_entries()
-    {
-        // If messages are lost, a node often learns of a term together with its first entries.
-        FaultKind[] kinds = [FaultKind.PowerLoss, FaultKind.Partition, FaultKind.Loss];
-        HashSet<FaultKind> without = [.. Enum.GetValues<FaultKind>().Except(kinds)];
-
-        // The situation is rare, and any change of the code moves it to other seeds. The search ends at the first one.
-        Enumerable.Range(2_001, 40_000)
-            .Select(seed => new SimulationOptions { Seed = (ulong)seed, Events = 4_000, Without = without })
-            .Where(options => new Plan(options) is { InitialNodes: >= 3 } plan && kinds.All(plan.IsOn))
-            .Any(options => SimulationRunner.Make(options).Reached[(int)Situation.CrashBetweenTermAndLog] > 0)
-            .ShouldBeTrue();
     }
 }
