@@ -255,6 +255,7 @@ internal sealed class ReplicaHost : IReplicaPorts
             _stages.OnCompleted((PendingOperation)request, ref source.Times);
         }
 
+        _status.BeforeReply(_replica.Machine);
         source.Complete();
     }
 

@@ -1,4 +1,5 @@
 using RaftMQ.Consensus;
+using RaftMQ.Queues;
 using RaftMQ.Replica;
 using RaftMQ.Storage.Identity;
 
@@ -34,6 +35,20 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
 
     public void OnStopped() =>
         Publish(Current with { Phase = NodePhase.Stopped, Role = Role.Follower, Leader = null, IsCaughtUp = false });
+
+    /// <summary>
+    /// Publishes changed users, virtual hosts and limits before a reply leaves. Sessions read these from the status, and the next
+    /// request of a client can arrive before the turn ends. An old password must not work after its change was confirmed.
+    /// </summary>
+    public void BeforeReply(QueueEngine machine)
+    {
+        if (Current is { Limits: not null } before
+            && !(ReferenceEquals(before.Accounts, machine.Accounts) && ReferenceEquals(before.Limits, machine.Limits)
+                && ReferenceEquals(before.VirtualHosts, machine.VirtualHosts())))
+        {
+            Publish(before with { Accounts = machine.Accounts, Limits = machine.Limits, VirtualHosts = machine.VirtualHosts() });
+        }
+    }
 
     public void OnTurn(QueueReplica replica, DiskGauges disk)
     {

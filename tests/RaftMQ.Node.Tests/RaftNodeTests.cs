@@ -1,4 +1,5 @@
 using RaftMQ.Queues;
+using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
@@ -44,6 +45,29 @@ public sealed class RaftNodeTests
             return statuses.All(status => status.MessageCount == 200 && status.AppliedIndex == statuses[0].AppliedIndex);
         });
         statuses.Select(status => status.StateHash).Distinct().Count().ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task The_status_has_a_new_virtual_host_as_soon_as_its_creation_is_confirmed()
+    {
+        await using var cluster = new NodeCluster(1);
+        await cluster.StartAllAsync();
+        await cluster[1].SubmitAsync(CreateOrders, Never);
+
+        for (int i = 0; i < 100; i++)
+        {
+            var name = Utf8Text.Of($"host-{i}");
+            ValueTask<OperationResult> creating = cluster[1].SubmitAsync(QueueRequest.Of(new CreateVirtualHost(name)), Never);
+
+            // An await would take longer than the rest of the replica's turn.
+            while (!creating.IsCompleted)
+            {
+                Thread.SpinWait(1);
+            }
+
+            VirtualHostList hosts = cluster[1].Status.VirtualHosts;
+            hosts.Find((await creating).Reply.Declared.Id).ShouldNotBeNull($"{name}");
+        }
     }
 
     [Fact]

@@ -46,11 +46,6 @@ public sealed partial class BrokerSession
     public async Task<string?> WhyQuorumCriticalAsync() =>
         (await _broker.Census.TakeAsync(TimeSpan.Zero, Aborted)).WhyQuorumCritical();
 
-    /// <summary>
-    /// The maximum number of times that the node's status is polled for a change. Polls are a millisecond apart.
-    /// </summary>
-    private const int MaxStatusPolls = 1_000;
-
     private const int ExampleClientPort = 8080;
     private const int ExamplePeerPort = 7001;
 
@@ -104,13 +99,6 @@ public sealed partial class BrokerSession
         }
 
         await ExecuteAsync(new ChangeLimits(changes), "");
-
-        // Wait until the node's status shows the new limits. The node updates its status a moment after it replies.
-        for (int polls = 0; Node.Status.AppliedIndex.Value < LastIndex && polls < MaxStatusPolls; polls++)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(1), Clock, Aborted);
-        }
-
         return Limits;
     }
 

@@ -202,13 +202,6 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
         OperationResult result = await submitted;
         Interlocked.Add(ref _receivedBytes, BytesOf(result));
-
-        // A node publishes its status a moment after its results. A test that looks at the status next must not see the old one.
-        while (node.Status.AppliedIndex.Value < result.Index && node.Status.Phase != NodePhase.Stopped)
-        {
-            await Task.Yield();
-        }
-
         return losesResult ? new OperationResult(RequestOutcome.OutcomeUnknown, null) : result;
     }
 

@@ -240,6 +240,11 @@ public sealed class HistoryTests : IAsyncLifetime
         (await Http.Post($"/v1/queues/jobs/messages{query}", messages)).Status.ShouldBe(200);
     }
 
+    /// <summary>The sampler looks at the status of the node, which follows a result a moment later.</summary>
     private async Task SubmitAsync<T>(T operation)
-        where T : IOperation => await Http.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None);
+        where T : IOperation
+    {
+        ulong index = (await Http.Node.SubmitAsync(QueueRequest.Of(operation), CancellationToken.None)).Index;
+        await TestCluster.EventuallyAsync(() => Http.Node.Status.AppliedIndex.Value >= index);
+    }
 }
