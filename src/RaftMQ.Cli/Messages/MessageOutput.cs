@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Win32.SafeHandles;
@@ -12,8 +13,15 @@ namespace RaftMQ.Cli.Messages;
 /// <param name="isJson">Whether each line is the message as JSON, and not only its body.</param>
 internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
 {
-    /// <summary>EPIPE: the next program of the pipeline has closed its input (errno(3)).</summary>
-    public const int BrokenPipe = 32;
+    private const int BrokenPipeOnUnix = 32;
+    private const int BrokenPipeOnWindows = unchecked((int)0x8007006D);
+    private const int ClosingPipeOnWindows = unchecked((int)0x800700E8);
+    private const int StandardOutputOnUnix = 1;
+    private const int StandardOutputOnWindows = -11;
+
+    /// <summary>Whether the next program of the pipeline has closed its input.</summary>
+    public static bool IsBrokenPipe(Exception failure) =>
+        failure is IOException { HResult: BrokenPipeOnUnix or BrokenPipeOnWindows or ClosingPipeOnWindows };
 
     /// <summary>Creates the writer for the standard output of this process.</summary>
     /// <remarks>
@@ -23,12 +31,13 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     /// </remarks>
     public static MessageOutput OfProcess(bool isJson)
     {
-        if (CommandConsole.Redirection is not null || OperatingSystem.IsWindows())
+        if (CommandConsole.Redirection is not null)
         {
             return new MessageOutput(CommandConsole.OpenStandardOutput(), !CommandConsole.IsOutputRedirected, isJson);
         }
 
-        var file = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        nint handle = OperatingSystem.IsWindows() ? GetStdHandle(StandardOutputOnWindows) : StandardOutputOnUnix;
+        var file = new FileStream(new SafeFileHandle(handle, ownsHandle: false), FileAccess.Write, bufferSize: 0);
         return new MessageOutput(
             file.CanSeek ? CommandConsole.OpenStandardOutput() : file, !CommandConsole.IsOutputRedirected, isJson);
     }
@@ -48,4 +57,7 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     /// <summary>Replaces a control character with "?", so that a message cannot send commands to the terminal.</summary>
     private static byte Harmless(byte character) =>
         character is (< 32 and not (byte)'\n' and not (byte)'\t') or 127 ? (byte)'?' : character;
+
+    [DllImport("kernel32")]
+    private static extern nint GetStdHandle(int device);
 }

@@ -56,7 +56,7 @@ internal static class ReadCommand
         {
             await printer.PrintAsync(start, max, stop.Token);
         }
-        catch (Exception end) when (end is OperationCanceledException or IOException { HResult: MessageOutput.BrokenPipe })
+        catch (Exception end) when (end is OperationCanceledException || MessageOutput.IsBrokenPipe(end))
         {
             // Ctrl-C and `| head` are the usual ways to stop reading.
         }

@@ -38,7 +38,7 @@ internal static class ReceiveCommand
             {
                 await receiver.ReceiveAsync(call.Get(most) ?? (receiver.Waits ? long.MaxValue : 1), stop.Token);
             }
-            catch (IOException failure) when (failure.HResult != MessageOutput.BrokenPipe)
+            catch (IOException failure) when (!MessageOutput.IsBrokenPipe(failure))
             {
                 throw new CommandFailedException(
                     ExitCode.DiskFailed,

@@ -12,7 +12,8 @@ namespace RaftMQ.Storage.Files;
 internal static partial class NativeFiles
 {
     private const int NoSpace = 28;
-    private const int QuotaExceeded = 122;
+    private const int QuotaExceededOnLinux = 122;
+    private const int QuotaExceededOnDarwin = 69;
     private const int TooManyOpenHere = 24;
     private const int TooManyOpenOnMachine = 23;
     private const int NotSupported = 95;
@@ -35,7 +36,8 @@ internal static partial class NativeFiles
     /// <summary>Whether another process has locked the file (flock(2): EWOULDBLOCK).</summary>
     public static bool IsLocked(IOException e) => e.HResult is WouldBlockOnLinux or WouldBlockOnDarwin or HResultSharingViolation;
 
-    public static bool IsDiskFull(IOException e) => e.HResult is NoSpace or QuotaExceeded or HResultDiskFull;
+    public static bool IsDiskFull(IOException e) => e.HResult is NoSpace or HResultDiskFull
+        || e.HResult == (OperatingSystem.IsLinux() ? QuotaExceededOnLinux : QuotaExceededOnDarwin);
 
     public static bool IsOutOfDescriptors(IOException e) => e.HResult is TooManyOpenHere or TooManyOpenOnMachine;
 
@@ -152,7 +154,7 @@ internal static partial class NativeFiles
 
         int error = Marshal.GetLastPInvokeError();
         string message = $"{call} failed: {Marshal.GetPInvokeErrorMessage(error)}";
-        throw error is NoSpace or QuotaExceeded ? new DiskFullException(message) : new IOException(message, error);
+        throw error is NoSpace or QuotaExceededOnLinux ? new DiskFullException(message) : new IOException(message, error);
     }
 
     private static void Advise(SafeFileHandle handle, long offset, long length, int advice)
