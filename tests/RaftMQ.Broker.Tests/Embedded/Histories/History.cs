@@ -83,7 +83,7 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
             _allowedMessages = _ledger.Count + MessagesPerFault;
             Task publishers = StartAll(amqp.PublishAsync, amqp.PublishAsync, http.PublishAsync);
             int strikesAt = _allowedMessages - _random.Next(MessagesPerFault / 2, MessagesPerFault);
-            await SpinUntilAsync(() => _ledger.Count >= strikesAt || publishers.IsCompleted);
+            await Task.WhenAny(_ledger.WhenCountReaches(strikesAt), publishers).WaitAsync(Aborted);
             await StrikeAsync(http, isLimit: HasLimits && (!HasCrashes || fault % 2 == 0));
             await publishers.WaitAsync(Aborted);
         }
@@ -113,36 +113,31 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
         [.. clients.Select(client => (client, random: new Random(_random.Next())))
             .Select(each => Task.Run(() => each.client(each.random)))]);
 
-    /// <summary>A poll with pauses would miss the moment: the publishers need only milliseconds.</summary>
-    private async Task SpinUntilAsync(Func<bool> condition)
-    {
-        while (!condition())
-        {
-            Aborted.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
-    }
-
     private async Task StrikeAsync(HttpClients http, bool isLimit)
     {
         EmbeddedNode node = _random.Next(2) == 0 ? broker.Leader : AnyNode(_random);
         if (isLimit)
         {
+            // The number of retries depends on timing, so it must not change the later numbers of the seed.
+            var random = new Random(_random.Next());
+
             // The limit rises in steps, so that paused lists are stored in parts.
             for (int step = 0; step < 4; step++)
             {
-                await http.LimitAsync(_random, step == 0 ? 0 : await CountMessagesAsync() + _random.Next(80));
+                await http.LimitAsync(random, step == 0 ? 0 : await CountMessagesAsync() + _random.Next(80));
                 for (int pause = _random.Next(5, 20); pause > 0; pause--)
                 {
                     await Eventually.PauseAsync();
                 }
             }
 
-            await http.LimitAsync(_random, null);
+            await http.LimitAsync(random, null);
         }
         else if (HasCrashes && broker.Nodes.Count > 1 && _random.Next(3) == 0)
         {
+            _ledger.HadCutOff = true;
             await node.CutOffAsync();
+            await StayCutOffAsync(node);
             await node.ReconnectAsync();
         }
         else if (HasCrashes)
@@ -150,6 +145,17 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
             await node.KillAsync();
             await node.RestartAsync();
         }
+    }
+
+    /// <summary>Stays for up to half a second. Without limits, stays until the node sends its clients away.</summary>
+    private async Task StayCutOffAsync(EmbeddedNode node)
+    {
+        for (int pause = _random.Next(5, 50); pause > 0; pause--)
+        {
+            await Eventually.PauseAsync();
+        }
+
+        await Eventually.TrueAsync(() => HasLimits || node.Status!.Serving!.HasEnded, () => "the node still serves");
     }
 
     private async Task<int> CountMessagesAsync() => (int)(await Task.WhenAll(

@@ -7,7 +7,7 @@ namespace RaftMQ.Embedded.Tests.Histories;
 public sealed class HistoryTests
 {
     /// <summary>Four seeds in a row have each combination of crashes and limits.</summary>
-    public static TheoryData<int> Seeds => [.. Effort.IsFull ? Enumerable.Range(0, 12) : [7]];
+    public static TheoryData<int> Seeds => [.. Effort.IsFull ? Enumerable.Range(0, 12) : [0, 7]];
 
     [Theory]
     [MemberData(nameof(Seeds))]

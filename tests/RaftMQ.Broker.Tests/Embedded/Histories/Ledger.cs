@@ -51,9 +51,16 @@ internal sealed class Ledger
     private readonly ConcurrentDictionary<int, bool> _requeued = [];
     private readonly ConcurrentQueue<(object Consumer, int Id, bool IsRedelivered)> _deliveries = [];
     private readonly ConcurrentQueue<(long Offset, int Id)> _reads = [];
+    private readonly ConcurrentDictionary<int, TaskCompletionSource> _reached = [];
     private int _lastId;
 
     public int Count => _sent.Count;
+
+    /// <summary>
+    /// A node that was cut off returns the messages that it could not send, as if nobody had received them. So they look new
+    /// after later messages were delivered.
+    /// </summary>
+    public bool HadCutOff { get; set; }
 
     /// <summary>What the clients have found wrong by themselves.</summary>
     public ConcurrentQueue<string> Findings { get; } = [];
@@ -64,8 +71,13 @@ internal sealed class Ledger
             : Thresholds[random.Next(Thresholds.Length)] + (random.Next(2) == 0 ? random.Next(-1, 2) : -random.Next(120));
         Fate fate = random.Next(6) switch { 0 => Fate.Reject, 1 => Fate.Requeue, _ => Fate.Accept };
         int id = Interlocked.Increment(ref _lastId);
-        return _sent[id] = new Sent(id, publisher, bytes, fate);
+        Sent message = _sent[id] = new Sent(id, publisher, bytes, fate);
+        ReachOf(id).TrySetResult();
+        return message;
     }
+
+    /// <summary>A poll would miss the moment: the publishers need only milliseconds.</summary>
+    public Task WhenCountReaches(int count) => ReachOf(count).Task;
 
     /// <summary>Records a delivery, and returns what the consumer must do with it.</summary>
     public Fate OnDelivery(object consumer, string? id, ReadOnlySpan<byte> body, bool isRedelivered)
@@ -128,7 +140,8 @@ internal sealed class Ledger
             RequireGrowing(ofPublisher, id => id, "stored");
         }
 
-        foreach (var ofConsumer in _deliveries.Where(each => !each.IsRedelivered).GroupBy(each => each.Consumer, each => each.Id))
+        foreach (IGrouping<object, int> ofConsumer in _deliveries.Where(each => !each.IsRedelivered && !HadCutOff)
+            .GroupBy(each => each.Consumer, each => each.Id))
         {
             RequireGrowing(ofConsumer, id => offsets[id].FirstOrDefault(), "delivered");
         }
@@ -138,6 +151,9 @@ internal sealed class Ledger
             Require(stored.ElementAtOrDefault((int)offset) == id, $"the offset {offset} had message {id} for one reader");
         }
     }
+
+    private TaskCompletionSource ReachOf(int count) =>
+        _reached.GetOrAdd(count, _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
 
     private void RequireGrowing(IEnumerable<int> ids, Func<int, int> placeOf, string verb)
     {
