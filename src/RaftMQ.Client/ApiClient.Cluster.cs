@@ -94,7 +94,7 @@ internal sealed partial class ApiClient
         request = request with { Key = null, Timeout = ChangeTimeout, MaxResponseBytes = LeaderSearch.MaxResponseBytes };
         deadline = deadline with { Seconds = Math.Clamp(deadline.Seconds, 1, MaxRetrySeconds) };
         using CancellationTokenSource limit = deadline.Link(cancellation);
-        var unreached = new UnreachedLeader();
+        var unreached = new UnreachedLeader(deadline.Clock);
         ApiReply? last = null;
         try
         {
@@ -154,7 +154,7 @@ internal sealed partial class ApiClient
     /// Tracks a leader that other nodes report, but that does not respond. Either the leader has just failed and an election will
     /// follow, or its client address is wrong.
     /// </summary>
-    private sealed class UnreachedLeader
+    private sealed class UnreachedLeader(TimeProvider clock)
     {
         /// <summary>
         /// The minimum time to wait for an election. A normal election takes a tenth of this time, so after the wait the
@@ -171,29 +171,29 @@ internal sealed partial class ApiClient
             (uint? Leader, ulong Term) now = found.Unreached is null ? default : (found.Report.Leader, found.Report.Term);
             if (now == default || now != _which)
             {
-                (_which, _since) = (now, TimeProvider.System.GetTimestamp());
+                (_which, _since) = (now, clock.GetTimestamp());
                 return false;
             }
 
-            return TimeProvider.System.GetElapsedTime(_since) > MinWait
-                + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
+            return clock.GetElapsedTime(_since) > MinWait + TimeSpan.FromMilliseconds(2.0 * found.Report.ElectionTimeoutMs);
         }
     }
 }
 
 /// <summary>A time limit that several steps share. The time runs from the creation of the deadline.</summary>
-internal sealed record Deadline(int Seconds)
+internal sealed record Deadline(int Seconds, TimeProvider Clock)
 {
-    private readonly long _began = TimeProvider.System.GetTimestamp();
+    private readonly long _began = Clock.GetTimestamp();
+
+    public Deadline(int seconds)
+        : this(seconds, TimeProvider.System)
+    {
+    }
 
     /// <summary>The time until the deadline; negative after the deadline.</summary>
-    public double SecondsLeft => Seconds - TimeProvider.System.GetElapsedTime(_began).TotalSeconds;
+    public double SecondsLeft => Seconds - Clock.GetElapsedTime(_began).TotalSeconds;
 
     /// <summary>Returns a token source that is cancelled at the deadline, but after one second at the earliest.</summary>
-    public CancellationTokenSource Link(CancellationToken cancellation)
-    {
-        var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(TimeSpan.FromSeconds(Math.Max(1, SecondsLeft)));
-        return limit;
-    }
+    public CancellationTokenSource Link(CancellationToken cancellation) =>
+        new TimeLimit(TimeSpan.FromSeconds(Math.Max(1, SecondsLeft)), Clock, cancellation);
 }

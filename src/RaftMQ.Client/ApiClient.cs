@@ -119,9 +119,8 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     /// <summary>Sends a request once. Every failure, except for the cancellation, becomes a reply.</summary>
     internal async Task<ApiReply> SendOnceAsync(Uri node, ApiRequest request, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         TimeSpan timeout = request.Timeout ?? RequestTimeout;
-        limit.CancelAfter(timeout);
+        using var limit = new TimeLimit(timeout, TimeProvider.System, cancellation);
         try
         {
             using HttpRequestMessage message = MessageOf(node, request);

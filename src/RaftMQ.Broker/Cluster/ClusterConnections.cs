@@ -22,7 +22,13 @@ internal sealed class ClusterConnections(IQueueService queues, PeerQuestions pee
 
     public async Task<ConnectionList> ListAsync(string search, int offset, int limit, CancellationToken cancellation)
     {
-        if (!await _lists.WaitAsync(_timeout, cancellation))
+        try
+        {
+            using var timer = new CancellationTokenSource(_timeout, queues.Clock);
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timer.Token);
+            await _lists.WaitAsync(waiting.Token);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new ProblemException(new Problem(Reason.Overloaded, "this node lists connections for other clients"));
         }

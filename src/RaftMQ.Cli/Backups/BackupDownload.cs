@@ -97,8 +97,7 @@ internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : 
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan timeout, Func<CancellationToken, Task<T>> ask, CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout);
+        using var limit = new TimeLimit(timeout, TimeProvider.System, cancellation);
         try
         {
             return await ask(limit.Token);

@@ -50,7 +50,7 @@ internal sealed class ClusterCall : IDisposable
     {
         string? known = null;
         string? reported = null;
-        long reportedAt = TimeProvider.System.GetTimestamp();
+        long reportedAt = deadline.Clock.GetTimestamp();
         using CancellationTokenSource limit = deadline.Link(cancellation);
         try
         {
@@ -58,13 +58,13 @@ internal sealed class ClusterCall : IDisposable
             while ((pending(report) ?? (report.LeadingMember is null ? "done, and the members elect a leader" : null)) is { } now)
             {
                 known = ClusterText.WithMissing(now, report);
-                if (known != reported && TimeProvider.System.GetElapsedTime(reportedAt) >= ProgressInterval)
+                if (known != reported && deadline.Clock.GetElapsedTime(reportedAt) >= ProgressInterval)
                 {
-                    (reported, reportedAt) = (known, TimeProvider.System.GetTimestamp());
+                    (reported, reportedAt) = (known, deadline.Clock.GetTimestamp());
                     _report(known);
                 }
 
-                await Task.Delay(PollInterval, TimeProvider.System, limit.Token);
+                await Task.Delay(PollInterval, deadline.Clock, limit.Token);
                 report = await TryGetClusterAsync(limit.Token) ?? report;
             }
 

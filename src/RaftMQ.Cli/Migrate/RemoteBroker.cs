@@ -280,8 +280,7 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
 
     private async Task<JsonNode?> GetAsync(Uri url, string path, CancellationToken cancellation, TimeSpan? timeout = null)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(timeout ?? RequestTimeout);
+        using var limit = new TimeLimit(timeout ?? RequestTimeout, TimeProvider.System, cancellation);
         try
         {
             HttpClient http = _httpByScheme.GetOrAdd(url.Scheme, _ => address.ToCredentials().CreateClient(url));

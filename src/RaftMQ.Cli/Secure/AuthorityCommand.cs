@@ -20,7 +20,7 @@ internal static class AuthorityCommand
     {
         Option<string> secrets = SecureCommand.Secrets();
         var command = new CommandWithExample(name, description, $"raftmq secure authority {name}") { secrets };
-        command.SetAction(arguments => SecureCommand.Run(
+        command.SetAction(arguments => SecureCommand.RunAsync(
             arguments.GetRequiredValue(secrets), () => work(new SecretsFolder(arguments.GetRequiredValue(secrets)))));
         return command;
     }

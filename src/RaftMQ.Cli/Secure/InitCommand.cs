@@ -50,7 +50,7 @@ internal static class InitCommand
             string[][] hosts = [.. arguments.GetRequiredValue(nodes).Select(SecureCommand.HostsOf)];
             string? file = arguments.GetValue(passwordFile);
             Validate(path, hosts, file);
-            return SecureCommand.Run(path, () =>
+            return SecureCommand.RunAsync(path, () =>
             {
                 string password = Create(path, hosts, arguments.GetValue(days) ?? SecureCommand.DefaultDays);
                 if (file is not null)

@@ -34,7 +34,7 @@ internal static class IssueCommands
         command.Add(name);
         command.Add(secrets);
         command.Add(days);
-        command.SetAction(arguments => SecureCommand.Run(arguments.GetRequiredValue(secrets), () => issue(
+        command.SetAction(arguments => SecureCommand.RunAsync(arguments.GetRequiredValue(secrets), () => issue(
             new SecretsFolder(arguments.GetRequiredValue(secrets)),
             arguments.GetRequiredValue(name),
             arguments.GetValue(days) ?? SecureCommand.DefaultDays)));

@@ -47,7 +47,7 @@ internal sealed class SecretsFolder(string path)
     /// each command writes the files of all nodes. The system releases the lock of a process that dies.
     /// </summary>
     /// <returns>The lock; null if the folder has no authority, so that a wrong path gets no file.</returns>
-    public IDisposable? Lock()
+    public async Task<IDisposable?> LockAsync()
     {
         for (int attempt = 1; Directory.Exists(AuthorityFolder); attempt++)
         {
@@ -62,7 +62,7 @@ internal sealed class SecretsFolder(string path)
                     CommandConsole.Error.WriteLine($"raftmq: waiting for another `raftmq secure` that changes {path}");
                 }
 
-                Thread.Sleep(LockRetryMs);
+                await Task.Delay(TimeSpan.FromMilliseconds(LockRetryMs), TimeProvider.System);
             }
         }
 

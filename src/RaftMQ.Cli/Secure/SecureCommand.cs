@@ -53,11 +53,11 @@ internal static class SecureCommand
     }
 
     /// <summary>Runs the work of a command under the lock of the folder, and turns its errors into one line.</summary>
-    public static int Run(string secrets, Action work)
+    public static async Task<int> RunAsync(string secrets, Action work)
     {
         try
         {
-            using IDisposable? locked = new SecretsFolder(secrets).Lock();
+            using IDisposable? locked = await new SecretsFolder(secrets).LockAsync();
             work();
             return ExitCode.Ok.Value;
         }
@@ -80,7 +80,7 @@ internal static class SecureCommand
         var command = new CommandWithExample(
             "remove", "Set the folder of a node aside, and remove it from the other files. The cluster does not change.",
             "raftmq secure remove 10.0.0.13") { node, secrets };
-        command.SetAction(arguments => Run(arguments.GetRequiredValue(secrets), () =>
+        command.SetAction(arguments => RunAsync(arguments.GetRequiredValue(secrets), () =>
         {
             var folder = new SecretsFolder(arguments.GetRequiredValue(secrets));
             string host = HostsOf(arguments.GetRequiredValue(node)) is [var only] ? only

@@ -64,22 +64,7 @@ internal sealed class Dialler(LinkContext context, PeerLink link)
                 DialResult.Refused => context.Timeouts.RefusedRedial,
                 _ => _backoff.AfterFailure(),
             };
-            await WaitAsync(wait).ConfigureAwait(false);
-        }
-    }
-
-    private async ValueTask WaitAsync(TimeSpan wait)
-    {
-        try
-        {
-            if (wait > TimeSpan.Zero)
-            {
-                await link.WaitAsync(wait).ConfigureAwait(false);
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // The link or the whole network is stopping, so the loop in RunAsync will end.
+            await (wait > TimeSpan.Zero ? link.WaitAsync(wait) : Task.CompletedTask).ConfigureAwait(false);
         }
     }
 

@@ -252,9 +252,14 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
     }
 
     /// <summary>
-    /// Waits for the given time before the next connection attempt. <see cref="RedialNow"/> ends the wait early.
+    /// Waits for the given time before the next connection attempt. <see cref="RedialNow"/> and a stop end the wait early.
     /// </summary>
-    public Task WaitAsync(TimeSpan wait) => _redialNow.WaitAsync(wait, Stopping);
+    public async Task WaitAsync(TimeSpan wait)
+    {
+        using var timer = new CancellationTokenSource(wait, context.Timeouts.Clock);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(Stopping, timer.Token);
+        await _redialNow.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>
     /// Whether to log a refusal. The same refusal may repeat every second, so a refusal is logged only once. After the link has

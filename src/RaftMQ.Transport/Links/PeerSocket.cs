@@ -39,8 +39,8 @@ internal static class PeerSocket
             socket = address is IPEndPoint ip
                 ? new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
                 : new Socket(SocketType.Stream, ProtocolType.Tcp);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            limit.CancelAfter(timeout);
+            using var timer = new CancellationTokenSource(timeout, TimeProvider.System);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(stopping, timer.Token);
             await socket.ConnectAsync(address, limit.Token).ConfigureAwait(false);
 
             // TCP can connect a socket to itself, if the operating system picks the target port as the local port. That

@@ -16,21 +16,13 @@ public sealed class ClusterClientTests : IAsyncLifetime
     private const string Nowhere = "127.0.0.1:1";
 
     private readonly List<string> _heard = [];
+    private readonly TestClock _clock = new();
     private Service _one = null!;
     private Service _two = null!;
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync()
-    {
-        (_one, _two) = (await StartAsync(), await StartAsync());
-
-        // Some tests allow one second for a request. The first request of a process takes longer, because its code is compiled.
-        await using Service other = await StartAsync();
-        Say(other, node: 1, leader: 1, addressOfOne: other.Address.ToString());
-        using ClusterCall cluster = ClientOf(other);
-        await cluster.Api.RemoveMemberAsync(2, new Deadline(30), Cancelled);
-    }
+    public async ValueTask InitializeAsync() => (_one, _two) = (await StartAsync(), await StartAsync());
 
     public async ValueTask DisposeAsync()
     {
@@ -85,15 +77,17 @@ public sealed class ClusterClientTests : IAsyncLifetime
         _one.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(2));
         using ClusterCall cluster = ClientOf(_one);
 
-        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.Api.RemoveMemberAsync(3, new Deadline(30), Cancelled));
+        Task removal = cluster.Api.RemoveMemberAsync(3, new Deadline(30, _clock), Cancelled);
+        await TestCluster.EventuallyAsync(() => _one.Node.Changes.Count > 0);
+        _clock.Advance(TimeSpan.FromSeconds(10));
+
+        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(removal);
 
         failure.Message.ShouldStartWith($"node 2 is the leader: cannot connect to http://{Nowhere}: ");
         failure.Message.ShouldEndWith(
             "; if node 2 has moved, tell the cluster its new addresses: raftmq cluster move 2 --client HOST:PORT --peer "
             + "HOST:PORT, with --url http:// and the new client address");
         failure.Message.ShouldNotContain("name another", customMessage: "the others would say the same of it");
-        _one.Node.Changes.Count.ShouldBeLessThan(30, "it is not waited for as long as for an election");
     }
 
     [Theory]
@@ -110,12 +104,12 @@ public sealed class ClusterClientTests : IAsyncLifetime
         _one.Node.Holds = isSilent;
         using ClusterCall cluster = ClientOf(_one);
 
-        CommandFailedException failure = await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled));
+        string message = await TimeOutAsync(
+            deadline => cluster.Api.RemoveMemberAsync(3, deadline, Cancelled),
+            when: () => _one.Node.Changes.Count >= (isSilent ? 1 : 2));
 
-        failure.Message.ShouldBe($"timed out after 1 s; the change may not have started: {last}");
-        _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 1 s at most"]);
-        _one.Node.Changes.Count.ShouldBeInRange(1, 3);
+        message.ShouldBe($"timed out after 30 s; the change may not have started: {last}");
+        _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 30 s at most"]);
     }
 
     [Fact]
@@ -124,8 +118,8 @@ public sealed class ClusterClientTests : IAsyncLifetime
         Say(_one, node: 3, leader: 3);
         Say(_two, node: 2, leader: 3);
         using ClusterCall cluster = ClientOf(_one);
-        Task watching = cluster.UntilAsync(_ => null, new Deadline(30), Cancelled);
-        await Eventually(() => _heard.Count > 0);
+        Task watching = cluster.UntilAsync(_ => null, new Deadline(86_400, _clock), Cancelled);
+        await _clock.AdvanceUntilAsync(() => _heard.Count > 0, TimeSpan.FromSeconds(1));
 
         Say(_two, node: 2, leader: 2);
         await watching;
@@ -234,33 +228,34 @@ public sealed class ClusterClientTests : IAsyncLifetime
         using Socket silent = ListenInSilence();
         using ClusterCall cluster = ClientOf(silent);
 
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.Api.GetClusterAsync(new Deadline(1), Cancelled)))
-            .Message.ShouldBe("no node reported the members within 1 s; nothing was requested");
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, new Deadline(1), Cancelled)))
-            .Message.ShouldBe(
-                "not done after 1 s: no node has reported the members; the cluster continues, and you can repeat the "
-                + "command to wait again");
+        (await TimeOutAsync(deadline => cluster.Api.GetClusterAsync(deadline, Cancelled), when: () => true))
+            .ShouldBe("no node reported the members within 30 s; nothing was requested");
+        (await TimeOutAsync(deadline => cluster.UntilAsync(_ => null, deadline, Cancelled), when: () => true)).ShouldBe(
+            "not done after 30 s: no node has reported the members; the cluster continues, and you can repeat the "
+            + "command to wait again");
     }
 
-    [CiTheory]
+    [Theory]
     [InlineData(2u, "node 1 says that node 2 leads, which does not respond at http://")]
     [InlineData(null, "node 1 does not lead, and another does not respond at http://")]
     public async Task Silent_nodes_are_named_when_another_node_responded(uint? leader, string who)
     {
         using Socket silent = ListenInSilence();
         Say(_one, node: 1, leader, addressOfTwo: silent.LocalEndPoint!.ToString());
-        using ClusterCall cluster = ClientOf(_one);
         string known = $"{who}{silent.LocalEndPoint}";
 
-        (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.Api.GetClusterAsync(new Deadline(1), Cancelled))).Message.ShouldBe(
-            $"{known} within 1 s; nothing was requested");
-        (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.Api.RemoveMemberAsync(3, new Deadline(1), Cancelled)))
-            .Message.ShouldBe($"timed out after 1 s; the change may not have started: {known}; repeat the command to try again");
-        (await Should.ThrowAsync<CommandFailedException>(() => cluster.UntilAsync(_ => null, new Deadline(1), Cancelled)))
-            .Message.ShouldBe(
-                $"not done after 1 s: {known}; the cluster continues, and you can repeat the command to wait again");
+        (await FailureOfAsync((cluster, deadline) => cluster.Api.GetClusterAsync(deadline, Cancelled)))
+            .ShouldBe($"{known} within 30 s; nothing was requested");
+        (await FailureOfAsync((cluster, deadline) => cluster.Api.RemoveMemberAsync(3, deadline, Cancelled)))
+            .ShouldBe($"timed out after 30 s; the change may not have started: {known}; repeat the command to try again");
+        (await FailureOfAsync((cluster, deadline) => cluster.UntilAsync(_ => null, deadline, Cancelled)))
+            .ShouldBe($"not done after 30 s: {known}; the cluster continues, and you can repeat the command to wait again");
+
+        async Task<string> FailureOfAsync(Func<ClusterCall, Deadline, Task> call)
+        {
+            using ClusterCall cluster = ClientOf(_one);
+            return await TimeOutAsync(deadline => call(cluster, deadline), when: () => cluster.Api.AwaitedNode is not null);
+        }
     }
 
     [Fact]
@@ -268,13 +263,21 @@ public sealed class ClusterClientTests : IAsyncLifetime
     {
         Say(_one, node: 1, leader: 1);
         using ClusterCall cluster = ClientOf(_one);
+        int reports = 0;
 
-        (await Should.ThrowAsync<CommandFailedException>(
-            () => cluster.UntilAsync(
-                _ => "node 4 is not there yet", new Deadline(1), Cancelled, undo: "raftmq cluster remove 4")))
-            .Message.ShouldBe(
-                "not done after 1 s: node 4 is not there yet; the cluster continues, and you can repeat the command to wait "
-                + "again; to revert it: raftmq cluster remove 4");
+        string message = await TimeOutAsync(
+            deadline => cluster.UntilAsync(Pending, deadline, Cancelled, undo: "raftmq cluster remove 4"),
+            when: () => reports > 0);
+
+        message.ShouldBe(
+            "not done after 30 s: node 4 is not there yet; the cluster continues, and you can repeat the command to wait "
+            + "again; to revert it: raftmq cluster remove 4");
+
+        string Pending(ClusterReport report)
+        {
+            reports++;
+            return "node 4 is not there yet";
+        }
     }
 
     [Fact]
@@ -338,14 +341,14 @@ public sealed class ClusterClientTests : IAsyncLifetime
         }
     }
 
-    private static async Task Eventually(Func<bool> condition)
+    /// <summary>Lets the deadline of a call pass as soon as a condition holds. Returns the message of the failure.</summary>
+    private async Task<string> TimeOutAsync(Func<Deadline, Task> call, Func<bool> when)
     {
-        using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        for (int looks = 0; !condition(); looks++)
-        {
-            looks.ShouldBeLessThan(1_500);
-            await look.WaitForNextTickAsync(Cancelled);
-        }
+        Task calling = call(new Deadline(30, _clock));
+        await TestCluster.EventuallyAsync(when);
+        calling.IsCompleted.ShouldBeFalse();
+        _clock.Advance(TimeSpan.FromSeconds(30));
+        return (await Should.ThrowAsync<CommandFailedException>(calling)).Message;
     }
 
     private static async Task<Service> StartAsync()

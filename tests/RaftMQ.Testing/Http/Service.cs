@@ -18,7 +18,7 @@ namespace RaftMQ.Testing.Http;
 internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDisposable
 {
     private readonly HttpClient _client =
-        new(new SocketsHttpHandler { AllowAutoRedirect = false })
+        new(new SocketsHttpHandler { AllowAutoRedirect = false, ResponseDrainTimeout = TimeSpan.Zero })
         {
             BaseAddress = cluster.Urls[node - 1],
             Timeout = TestCluster.Patience,

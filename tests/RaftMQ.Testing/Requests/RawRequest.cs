@@ -15,14 +15,15 @@ public static class RawRequest
         return [.. Encoding.UTF8.GetBytes(head), .. body];
     }
 
-    /// <summary>Sends bytes and reads until the server closes.</summary>
+    /// <summary>Sends bytes and reads one response. Without Content-Length, it reads until the server closes.</summary>
     public static async Task<Reply> SendAsync(IPEndPoint address, ReadOnlyMemory<byte> request) =>
-        Parse(await ExchangeAsync(address, request));
+        Parse(await ExchangeAsync(address, request, closesSending: false, isComplete: HasWholeResponse));
 
     /// <summary>Sends bytes and reads until the server closes.</summary>
     /// <param name="closesSending">Whether the client closes its sending side after the request.</param>
-    /// <returns>Everything that the server has sent.</returns>
-    public static async Task<string> ExchangeAsync(IPEndPoint address, ReadOnlyMemory<byte> request, bool closesSending = false)
+    /// <param name="isComplete">Gets what has arrived, and returns true to stop reading earlier.</param>
+    public static async Task<string> ExchangeAsync(
+        IPEndPoint address, ReadOnlyMemory<byte> request, bool closesSending = false, Func<string, bool>? isComplete = null)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         using var client = new TcpClient();
@@ -37,7 +38,12 @@ public static class RawRequest
         using var response = new MemoryStream();
         try
         {
-            await stream.CopyToAsync(response, limit.Token);
+            byte[] buffer = new byte[64 * 1024];
+            while (isComplete?.Invoke(Encoding.UTF8.GetString(response.ToArray())) != true
+                && await stream.ReadAsync(buffer, limit.Token) is > 0 and int read)
+            {
+                response.Write(buffer, 0, read);
+            }
         }
         catch (IOException) when (response.Length > 0 || closesSending)
         {
@@ -57,4 +63,8 @@ public static class RawRequest
             .ToDictionary(parts => parts[0], parts => parts[1], StringComparer.OrdinalIgnoreCase);
         return new Reply(int.Parse(lines[0].Split(' ')[1], null), response[(end + 4)..], headers);
     }
+
+    private static bool HasWholeResponse(string text) =>
+        text.Contains("\r\n\r\n", StringComparison.Ordinal) && Parse(text) is var reply
+        && reply.Headers.GetValueOrDefault("Content-Length") == $"{Encoding.UTF8.GetByteCount(reply.Body)}";
 }

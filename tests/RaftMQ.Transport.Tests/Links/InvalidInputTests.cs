@@ -94,28 +94,24 @@ public sealed class InvalidInputTests
     public async Task A_connection_without_a_handshake_is_closed_after_the_time_limit()
     {
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
-        await using TestNode node = TestNode.Start(One, ports, options => options with
-        {
-            Timeouts = new PeerTimeouts { Handshake = TimeSpan.FromMilliseconds(100) },
-        });
+        var clock = new TestClock();
+        await using TestNode node = TestNode.Start(One, ports, options => options with { Timeouts = new() { Clock = clock } });
         using RawPeer silent = await RawPeer.ConnectAsync(ports[1]);
 
-        (await silent.IsClosedAsync()).ShouldBeTrue();
+        (await clock.AdvanceUntilAsync(silent.IsClosedAsync(), TimeSpan.FromSeconds(1))).ShouldBeTrue();
     }
 
     [Fact]
     public async Task A_connection_with_an_incomplete_frame_is_closed_after_the_time_limit()
     {
         IReadOnlyDictionary<uint, int> ports = TestNode.FreePorts(1, 2);
-        await using TestNode node = TestNode.Start(One, ports, options => options with
-        {
-            Timeouts = new PeerTimeouts { Stall = TimeSpan.FromMilliseconds(100) },
-        });
+        var clock = new TestClock();
+        await using TestNode node = TestNode.Start(One, ports, options => options with { Timeouts = new() { Clock = clock } });
         using RawPeer peer = await RawPeer.HandshakeAsync(ports[1], Two, One.Server);
 
         await peer.SendAsync(Frames.Of(Two.Cluster, new StatusReport(Two.Server, One.Server, 1))[..40]);
 
-        (await peer.IsClosedAsync()).ShouldBeTrue();
+        (await clock.AdvanceUntilAsync(peer.IsClosedAsync(), TimeSpan.FromSeconds(1))).ShouldBeTrue();
     }
 
     [Fact]

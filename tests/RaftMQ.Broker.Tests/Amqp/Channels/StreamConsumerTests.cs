@@ -9,6 +9,7 @@ namespace RaftMQ.Amqp.Tests.Channels;
 /// <summary>Consumers of a stream. The body of a message is its offset.</summary>
 public sealed class StreamConsumerTests : ChannelTest
 {
+    private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(100);
     private static readonly (string, object?) _first = ("x-stream-offset", "first");
     private static readonly (string, object?) _named = ("x-stream-automatic-offset-tracking", true);
     private int _published;
@@ -103,7 +104,7 @@ public sealed class StreamConsumerTests : ChannelTest
         await ConsumeAsync("s", "c", _first, _named);
         await WhenDeliveredAsync(5);
         await Channel.BasicAckAsync(1, multiple: false);
-        await TestCluster.EventuallyAsync(() => StoredOffset() == 1);
+        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 1, _step);
 
         await Channel.BasicAckAsync(4, multiple: false);
         await Channel.BasicRejectAsync(2, requeue: false);
@@ -127,10 +128,10 @@ public sealed class StreamConsumerTests : ChannelTest
 
         Cluster.Node.IsRefusing = true;
         await Channel.BasicAckAsync(5, multiple: true);
-        await TestCluster.EventuallyAsync(() => Cluster.Node.Refused > 0);
+        await Cluster.Clock.AdvanceUntilAsync(() => Cluster.Node.Refused > 0, _step);
         Cluster.Node.IsRefusing = false;
 
-        await TestCluster.EventuallyAsync(() => StoredOffset() == 5);
+        await Cluster.Clock.AdvanceUntilAsync(() => StoredOffset() == 5, _step);
     }
 
     [Fact]

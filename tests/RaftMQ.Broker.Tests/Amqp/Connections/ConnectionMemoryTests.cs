@@ -92,7 +92,8 @@ public sealed class ConnectionMemoryTests
         RawConnection[] greedy = await Task.WhenAll(
             Enumerable.Range(0, 6).Select(_ => SendPartialFrameAsync(cluster, "/", 60_000)));
 
-        await TestCluster.EventuallyAsync(() => cluster.Clients.All.Count <= 4 && cluster.MemoryBytes <= Limit);
+        await cluster.Clock.AdvanceUntilAsync(
+            () => cluster.Clients.All.Count <= 4 && cluster.MemoryBytes <= Limit, TimeSpan.FromMilliseconds(100));
 
         await other.SendAsync(new[] { Frame.End });
         await other.ReadAsync(AmqpMethod.BasicAck);

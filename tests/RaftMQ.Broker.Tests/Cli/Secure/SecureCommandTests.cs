@@ -101,7 +101,7 @@ public sealed class SecureCommandTests : IDisposable
         RaftMqProcess[] commands = [];
         try
         {
-            using (new SecretsFolder(Secrets).Lock())
+            using (await new SecretsFolder(Secrets).LockAsync())
             {
                 commands = [.. nodes.Select(node => RaftMqProcess.Start("secure", "node", node, "--secrets", Secrets))];
                 await Eventually.TrueAsync(

@@ -65,7 +65,7 @@ public sealed class PeerRequestTests
         nodes.Follower.Broker.Peers.Connect((_, _, _) => response.Task);
         Task<Reply>[] lists = [.. Enumerable.Range(0, 3).Select(_ => nodes.Follower.Get("/v1/connections"))];
 
-        await Task.WhenAny(lists);
+        await nodes.Follower.Cluster.Clock.AdvanceUntilAsync(Task.WhenAny(lists), TimeSpan.FromMilliseconds(200));
         response.SetResult(null);
 
         (await Task.WhenAll(lists)).Select(reply => reply.Status).Order().ShouldBe([200, 200, 429]);

@@ -25,7 +25,8 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
     {
         string[] paths = ["/metrics", "/metrics", "/metrics?queue=*", "/metrics?queue=jobs"];
 
-        Reply[] replies = await Task.WhenAll(paths.Select(path => _service.Get(path)));
+        Reply[] replies =
+            await _service.Cluster.Clock.AdvanceUntilAsync(Task.WhenAll(paths.Select(path => _service.Get(path))), _step);
 
         _service.Node.LocalReads.ShouldBe(1);
         replies.Select(reply => reply.Status).ShouldBe([200, 200, 503, 503]);
@@ -46,7 +47,7 @@ public sealed class UnreadableQueueTests : IAsyncLifetime
 
         _service.Node.ServesLocalReads = _serves.Task;
         _serves.SetResult(true);
-        await events.NextAsync("queue");
+        await _service.Cluster.Clock.AdvanceUntilAsync(events.NextAsync("queue"), _step);
     }
 
     [Theory]

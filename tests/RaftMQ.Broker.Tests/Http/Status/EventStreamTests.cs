@@ -40,16 +40,17 @@ public sealed class EventStreamTests
     public async Task Streams_share_their_samples_and_their_number_is_limited()
     {
         await using Service service = await Service.StartAsync();
-        long began = Environment.TickCount64;
+        TestClock clock = service.Cluster.Clock;
+        long began = clock.GetTimestamp();
         EventReader[] streams = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => service.Listen()));
 
         foreach (EventReader stream in streams)
         {
             await stream.NextAsync("overview");
-            await stream.NextAsync("overview");
+            await clock.AdvanceUntilAsync(stream.NextAsync("overview"), TimeSpan.FromMilliseconds(100));
         }
 
-        service.Node.LocalReads.ShouldBeInRange(2, 2 + (int)((Environment.TickCount64 - began) / 1_000));
+        service.Node.LocalReads.ShouldBeInRange(2, 2 + (int)clock.GetElapsedTime(began).TotalSeconds);
         (await service.Get("/v1/events")).ShouldBeProblem(Reason.Overloaded, "16 event streams");
         service.Connections.BeginDraining();
         await Task.WhenAll(streams.Select(stream => stream.ShouldEndAsync("stopping")));

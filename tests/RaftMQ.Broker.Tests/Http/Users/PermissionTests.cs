@@ -122,6 +122,10 @@ public sealed class PermissionTests : IAsyncLifetime
         {
             await Admin.Post("/v1/queues/shop.orders/messages", """{"body": "m"}""");
         }
+        else
+        {
+            _node.Http.Cluster.Clock.Advance(TimeSpan.FromSeconds(1));
+        }
 
         (await waiting.WaitAsync(TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken)).Status.ShouldBe(status);
         _node.Http.Node.ReceivedBytes.ShouldBe(0);

@@ -1,0 +1,16 @@
+namespace RaftMQ.Client;
+
+/// <summary>Is cancelled after a timeout, or when the caller cancels. Unlike a linked source, it takes a clock.</summary>
+internal sealed class TimeLimit : CancellationTokenSource
+{
+    private readonly CancellationTokenRegistration _caller;
+
+    public TimeLimit(TimeSpan timeout, TimeProvider clock, CancellationToken cancellation)
+        : base(timeout, clock) => _caller = cancellation.Register(Cancel);
+
+    protected override void Dispose(bool disposing)
+    {
+        _caller.Dispose();
+        base.Dispose(disposing);
+    }
+}
