@@ -30,6 +30,9 @@ internal static class Effort
 /// <summary>Skips a test on a system that lacks what the test needs.</summary>
 internal static class Needs
 {
+    /// <summary>Why the long tests are skipped; null on Linux.</summary>
+    public static string? OfLongTests => OperatingSystem.IsLinux() ? null : "needs Linux, for signals, /proc and namespaces";
+
     public static void Linux(string what) => Assert.SkipUnless(OperatingSystem.IsLinux(), $"needs Linux, for {what}");
 
     public static void Unix(string what) => Assert.SkipWhen(OperatingSystem.IsWindows(), $"needs Unix, for {what}");
@@ -48,7 +51,7 @@ internal sealed class SampledAttribute : Attribute, ITraitAttribute
 internal sealed class CiFactAttribute : FactAttribute, ITraitAttribute
 {
     public CiFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => Explicit = !Effort.IsFull;
+        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }
@@ -57,7 +60,7 @@ internal sealed class CiFactAttribute : FactAttribute, ITraitAttribute
 internal sealed class CiTheoryAttribute : TheoryAttribute, ITraitAttribute
 {
     public CiTheoryAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => Explicit = !Effort.IsFull;
+        : base(sourceFilePath, sourceLineNumber) => (Explicit, Skip) = (!Effort.IsFull, Needs.OfLongTests);
 
     public IReadOnlyCollection<KeyValuePair<string, string>> GetTraits() => Effort.Traits;
 }

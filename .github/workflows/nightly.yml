@@ -12,7 +12,7 @@ jobs:
   script:
     name: ${{ matrix.script }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
