@@ -16,12 +16,15 @@ internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
     private const int BrokenPipeOnUnix = 32;
     private const int BrokenPipeOnWindows = unchecked((int)0x8007006D);
     private const int ClosingPipeOnWindows = unchecked((int)0x800700E8);
+    private const int DisconnectedPipeOnWindows = unchecked((int)0x800700E9);
     private const int StandardOutputOnUnix = 1;
     private const int StandardOutputOnWindows = -11;
 
     /// <summary>Whether the next program of the pipeline has closed its input.</summary>
-    public static bool IsBrokenPipe(Exception failure) =>
-        failure is IOException { HResult: BrokenPipeOnUnix or BrokenPipeOnWindows or ClosingPipeOnWindows };
+    public static bool IsBrokenPipe(Exception failure) => failure is IOException
+    {
+        HResult: BrokenPipeOnUnix or BrokenPipeOnWindows or ClosingPipeOnWindows or DisconnectedPipeOnWindows,
+    };
 
     /// <summary>Creates the writer for the standard output of this process.</summary>
     /// <remarks>
