@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Events;
@@ -94,12 +95,12 @@ internal sealed class AmqpClients(History history, Ledger ledger)
             {
                 // The opposite outcomes show if a rollback leaves anything behind.
                 await SettleAsync(
-                    channel, [.. held.Select(each => (each.Tag, each.Fate == Fate.Reject ? 0 : Fate.Reject))], random);
+                    link, channel, [.. held.Select(each => (each.Tag, each.Fate == Fate.Reject ? 0 : Fate.Reject))], random);
                 Array.ForEach(await PublishSomeAsync(link, channel, random), message => message.Told = Told.Refused);
                 await channel.TxRollbackAsync();
             }
 
-            await SettleAsync(channel, held, random);
+            await SettleAsync(link, channel, held, random);
             if (inTransactions)
             {
                 Sent[] published = history.HasLimits ? [] : await PublishSomeAsync(link, channel, random);
@@ -127,7 +128,7 @@ internal sealed class AmqpClients(History history, Ledger ledger)
             });
             await foreach (ulong tag in tags.Reader.ReadAllAsync(link.Closed))
             {
-                await channel.BasicAckAsync(tag, multiple: false);
+                await channel.BasicAckAsync(tag, multiple: false, link.Closed);
             }
         });
     }
@@ -149,18 +150,18 @@ internal sealed class AmqpClients(History history, Ledger ledger)
     }
 
     /// <summary>Either one ack with "multiple" follows the other outcomes, or each message is settled alone.</summary>
-    private static async Task SettleAsync(IChannel channel, List<(ulong Tag, Fate Fate)> held, Random random)
+    private static async Task SettleAsync(Link link, IChannel channel, List<(ulong Tag, Fate Fate)> held, Random random)
     {
         bool acksAtOnce = random.Next(2) == 0;
         foreach ((ulong tag, Fate fate) in held.OrderBy(_ => random.Next()))
         {
-            await (fate != Fate.Accept ? channel.BasicNackAsync(tag, multiple: false, requeue: fate == Fate.Requeue)
-                : acksAtOnce ? ValueTask.CompletedTask : channel.BasicAckAsync(tag, multiple: false));
+            await (fate != Fate.Accept ? channel.BasicNackAsync(tag, multiple: false, requeue: fate == Fate.Requeue, link.Closed)
+                : acksAtOnce ? ValueTask.CompletedTask : channel.BasicAckAsync(tag, multiple: false, link.Closed));
         }
 
         if (acksAtOnce && held.FindLast(each => each.Fate == Fate.Accept) is { Tag: > 0 } last)
         {
-            await channel.BasicAckAsync(last.Tag, multiple: true);
+            await channel.BasicAckAsync(last.Tag, multiple: true, link.Closed);
         }
     }
 
@@ -184,7 +185,7 @@ internal sealed class AmqpClients(History history, Ledger ledger)
             using var closed = CancellationTokenSource.CreateLinkedTokenSource(history.Ended);
             try
             {
-                await using IConnection connection = await Clients.ConnectAsync(history.AnyNode(random).AmqpUri);
+                await using IConnection connection = await ConnectAsync(history.AnyNode(random));
                 connection.ConnectionShutdownAsync += (_, reason) =>
                 {
                     RequireCrash(reason);
@@ -193,7 +194,7 @@ internal sealed class AmqpClients(History history, Ledger ledger)
                 await client(new Link(connection, closed.Token));
             }
             catch (Exception end) when (end is RabbitMQClientException or IOException or OperationCanceledException
-                or BrokerUnreachableException or ObjectDisposedException or System.Net.Sockets.SocketException)
+                or BrokerUnreachableException or ObjectDisposedException or ChannelClosedException or SocketException)
             {
                 RequireCrash((end as OperationInterruptedException)?.ShutdownReason);
                 ledger.Require(history.HasCrashes || history.Ended.IsCancellationRequested, $"a client has failed: {end}");
@@ -202,6 +203,16 @@ internal sealed class AmqpClients(History history, Ledger ledger)
         }
         while (goesOn());
     }
+
+    /// <summary>
+    /// RabbitMQ.Client can miss the reset of a connection while it writes, and then notices the loss only by its heartbeats.
+    /// </summary>
+    private Task<IConnection> ConnectAsync(EmbeddedNode node) => new ConnectionFactory
+    {
+        Uri = node.AmqpUri,
+        AutomaticRecoveryEnabled = false,
+        RequestedHeartbeat = TimeSpan.FromSeconds(history.HasCrashes ? 3 : 60),
+    }.CreateConnectionAsync();
 
     /// <summary>A node may send its clients away after a crash. Any other error of the broker is a finding.</summary>
     private void RequireCrash(ShutdownEventArgs? reason) => ledger.Require(

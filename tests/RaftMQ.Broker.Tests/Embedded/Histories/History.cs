@@ -111,7 +111,21 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
 
     private Task StartAll(params Func<Random, Task>[] clients) => Task.WhenAll(
         [.. clients.Select(client => (client, random: new Random(_random.Next())))
-            .Select(each => Task.Run(() => each.client(each.random)))]);
+            .Select(each => Task.Run(() => RunClientAsync(each.client, each.random)))]);
+
+    /// <summary>Reports the failure of a client at once. Otherwise only its effect would be seen, as a timeout.</summary>
+    private async Task RunClientAsync(Func<Random, Task> client, Random random)
+    {
+        try
+        {
+            await client(random);
+        }
+        catch (Exception failure) when (!Aborted.IsCancellationRequested)
+        {
+            _ledger.Findings.Enqueue($"a client has ended: {failure}");
+            throw;
+        }
+    }
 
     private async Task StrikeAsync(HttpClients http, bool isLimit)
     {

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 
@@ -122,7 +123,7 @@ internal sealed class HttpClients(History history, Ledger ledger) : IDisposable
                 bool isTemporary = response.StatusCode is HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout;
                 (isTemporary && history.HasCrashes).ShouldBeTrue($"{method} {path}: {text}");
             }
-            catch (HttpRequestException) when (history.HasCrashes)
+            catch (Exception lost) when (lost is HttpRequestException or SocketException && history.HasCrashes)
             {
                 // The node was killed.
             }
