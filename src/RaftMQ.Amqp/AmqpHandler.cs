@@ -17,7 +17,6 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
 
     private readonly NodeShares _shares = new(broker, options);
     private readonly CancellationTokenSource _stopping = new();
-    private int _connections;
 
     /// <summary>The number of bytes of <see cref="AmqpOptions.MaxMemoryBytes"/> that are in use.</summary>
     internal long MemoryBytes => _shares.Memory.UsedBytes;
@@ -58,20 +57,15 @@ public sealed class AmqpHandler(MessageBroker broker, AmqpOptions options, ILogg
         await next(connection);
     };
 
-    /// <summary>Serves one client until it disconnects. A connection above the limit is closed at once.</summary>
+    /// <summary>Serves one client until it disconnects. If the node is full, the connection is closed at once.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
-        try
+        // Only clients that have logged in count here. An evicted connection may still be closing, and must not keep out the
+        // client that has evicted it. ClientLimits enforces the exact limit at the login.
+        if (broker.Clients.Count < options.MaxConnections)
         {
-            if (Interlocked.Increment(ref _connections) <= options.MaxConnections)
-            {
-                using var client = new AmqpConnection(connection, _shares, logger);
-                await client.RunAsync(_stopping.Token);
-            }
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _connections);
+            using var client = new AmqpConnection(connection, _shares, logger);
+            await client.RunAsync(_stopping.Token);
         }
     }
 }

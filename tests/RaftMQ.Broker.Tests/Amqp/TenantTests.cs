@@ -76,14 +76,29 @@ public sealed class TenantTests
     [Fact]
     public async Task Clients_that_do_not_log_in_cannot_fill_the_last_places()
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(limits: options => options with { MaxConnections = 8 });
+        await using TestCluster cluster =
+            await TestCluster.StartAsync(limits: options => options with { MaxConnections = 8, HandshakeMs = 3_600_000 });
         TcpClient[] silent = [.. Enumerable.Range(0, 8).Select(_ => new TcpClient("127.0.0.1", cluster.PortOf(1)))];
+        int Closed() => silent.Count(client => client.Client.Poll(0, SelectMode.SelectRead));
 
-        await TestCluster.EventuallyAsync(() => silent.Count(client => client.Client.Poll(0, SelectMode.SelectRead)) == 4);
+        await Eventually.TrueAsync(() => Closed() == 4, () => $"{Closed()} connections are closed");
 
         await using IConnection connection = await cluster.ConnectAsync();
         await connection.CreateChannelAsync();
         Array.ForEach(silent, client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task A_full_node_closes_a_new_connection_at_once()
+    {
+        await using TestCluster cluster =
+            await TestCluster.StartAsync(limits: options => options with { MaxConnections = 1, HandshakeMs = 3_600_000 });
+        await using IConnection first = await cluster.ConnectAsync();
+        await first.CreateChannelAsync();
+
+        using var second = new TcpClient("127.0.0.1", cluster.PortOf(1));
+
+        await TestCluster.EventuallyAsync(() => second.Client.Poll(0, SelectMode.SelectRead));
     }
 
     [Fact]
