@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
-using System.Net.Sockets;
 using System.Text.Json;
 using RaftMQ.Client.Login;
 using RaftMQ.Contracts;
@@ -142,11 +141,6 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
                 is not (HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
                     or HttpRequestError.SecureConnectionError);
             return NoResponse(node, wasSent, ConnectionText.Of(failure, node, credentials));
-        }
-        catch (SocketException reset)
-        {
-            // HttpClient does not wrap this exception if the node dies just after it has accepted the connection.
-            return NoResponse(node, wasSent: true, reset.Message);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

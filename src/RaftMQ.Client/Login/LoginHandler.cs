@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Contracts;
 
@@ -37,6 +38,11 @@ internal sealed class LoginHandler(ClientCredentials credentials, string scheme,
         catch (HttpRequestException failure) when (failure.GetBaseException() is CommandFailedException untrusted)
         {
             throw new CommandFailedException(untrusted.ExitCode, $"{node} is not trusted: {untrusted.Message}");
+        }
+        catch (SocketException reset)
+        {
+            // The inner handler does not wrap this exception if the node dies just after it has accepted the connection.
+            throw new HttpRequestException(HttpRequestError.ResponseEnded, reset.Message, reset);
         }
 
         if (await AsksForTlsAsync(response, cancellationToken))

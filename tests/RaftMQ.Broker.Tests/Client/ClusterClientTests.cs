@@ -17,12 +17,17 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
     private readonly List<string> _heard = [];
     private readonly TestClock _clock = new();
+    private long _began;
     private Service _one = null!;
     private Service _two = null!;
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => (_one, _two) = (await StartAsync(), await StartAsync());
+    public async ValueTask InitializeAsync()
+    {
+        (_one, _two) = (await StartAsync(), await StartAsync());
+        _began = TimeProvider.System.GetTimestamp();
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -88,6 +93,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
             "; if node 2 has moved, tell the cluster its new addresses: raftmq cluster move 2 --client HOST:PORT --peer "
             + "HOST:PORT, with --url http:// and the new client address");
         failure.Message.ShouldNotContain("name another", customMessage: "the others would say the same of it");
+        RetriesShouldHavePaused();
     }
 
     [Theory]
@@ -110,6 +116,7 @@ public sealed class ClusterClientTests : IAsyncLifetime
 
         message.ShouldBe($"timed out after 30 s; the change may not have started: {last}");
         _heard.ShouldBe(isSilent ? [] : [$"{last} ; repeating it for 30 s at most"]);
+        RetriesShouldHavePaused();
     }
 
     [Fact]
@@ -350,6 +357,10 @@ public sealed class ClusterClientTests : IAsyncLifetime
         _clock.Advance(TimeSpan.FromSeconds(30));
         return (await Should.ThrowAsync<CommandFailedException>(calling)).Message;
     }
+
+    /// <summary>The client pauses for half a second between two attempts. A slow machine only raises the bound.</summary>
+    private void RetriesShouldHavePaused() => _one.Node.Changes.Count.ShouldBeLessThanOrEqualTo(
+        1 + (int)(TimeProvider.System.GetElapsedTime(_began) / TimeSpan.FromMilliseconds(450)));
 
     private static async Task<Service> StartAsync()
     {
