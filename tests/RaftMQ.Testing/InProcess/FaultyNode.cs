@@ -61,6 +61,9 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
     /// <summary>The requests in order, including those that are paused or refused.</summary>
     public ConcurrentQueue<OperationKind> Submitted { get; } = new();
 
+    /// <summary>Sees each request before the node does.</summary>
+    public Action<QueueRequest> OnSubmit { get; init; } = _ => { };
+
     /// <summary>The user that each request names for the log.</summary>
     public ConcurrentQueue<string?> Senders { get; } = new();
 
@@ -175,6 +178,7 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
         (Task pause, bool losesResult) = (Pause, LosesResults);
         Senders.Enqueue(request.User);
         Submitted.Enqueue(request.Kind);
+        OnSubmit(request);
         if (Holds || (ReceivesForDisconnectedClients && request.Kind == OperationKind.Receive))
         {
             await HoldAsync(cancellation);

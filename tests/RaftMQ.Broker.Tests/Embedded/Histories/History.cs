@@ -6,7 +6,7 @@ namespace RaftMQ.Embedded.Tests.Histories;
 /// Clients of both protocols that publish, consume and read at the same time, while the broker gets full or loses nodes. The seed
 /// chooses the sizes, outcomes and faults. It cannot choose the order of the threads, so repeat a failed seed a few times.
 /// </summary>
-internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
+internal sealed class History(int seed, EmbeddedBroker broker, Ledger ledger) : IDisposable
 {
     public const string Exchange = "all";
     public const string Queue = "work";
@@ -18,7 +18,6 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
     private const int MessagesPerFault = 400;
 
     private readonly Random _random = new(seed);
-    private readonly Ledger _ledger = new();
     private readonly CancellationTokenSource _ended = new();
     private readonly CancellationTokenSource _aborted = new(2 * Eventually.Patience);
     private volatile int _allowedMessages = MessagesPerFault;
@@ -30,7 +29,7 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
     public bool HasLimits => seed % 4 >= 2;
 
     /// <summary>Whether publishers go on.</summary>
-    public bool Publishes => _ledger.Count < _allowedMessages;
+    public bool Publishes => ledger.Count < _allowedMessages;
 
     public bool Consumes => !_ended.IsCancellationRequested;
 
@@ -45,20 +44,25 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
 
     public static async Task RunAsync(int seed)
     {
-        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { Nodes = seed % 3 == 0 ? 1 : 3 });
-        using var history = new History(seed, broker);
+        var ledger = new Ledger();
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new()
+        {
+            Nodes = seed % 3 == 0 ? 1 : 3,
+            Configure = plan => plan with { WrapNode = node => new FaultyNode(node, node.Clock) { OnSubmit = ledger.OnRequest } },
+        });
+        using var history = new History(seed, broker, ledger);
         try
         {
             await history.RunAsync();
         }
         catch (Exception failure)
         {
-            history._ledger.Findings.Enqueue($"{failure}");
+            ledger.Findings.Enqueue($"{failure}");
         }
 
         await history._ended.CancelAsync();
         await history._aborted.CancelAsync();
-        Assert.True(history._ledger.Findings.IsEmpty, $"seed {seed}:\n{string.Join('\n', history._ledger.Findings.Take(10))}");
+        Assert.True(ledger.Findings.IsEmpty, $"seed {seed}:\n{string.Join('\n', ledger.Findings.Take(10))}");
     }
 
     public EmbeddedNode AnyNode(Random random) =>
@@ -73,18 +77,18 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
     private async Task RunAsync()
     {
         await DeclareAsync();
-        var amqp = new AmqpClients(this, _ledger);
-        using var http = new HttpClients(this, _ledger);
+        var amqp = new AmqpClients(this, ledger);
+        using var http = new HttpClients(this, ledger);
         Task consumers = StartAll(
             random => amqp.ConsumeAsync(random, inTransactions: false), random => amqp.ConsumeAsync(random, inTransactions: true),
             amqp.ReadAsync, http.ConsumeAsync, random => http.ReadAsync(random, follows: true));
         for (int fault = 1; fault <= Faults; fault++)
         {
-            _allowedMessages = _ledger.Count + MessagesPerFault;
+            _allowedMessages = ledger.Count + MessagesPerFault;
             Task publishers = StartAll(amqp.PublishAsync, amqp.PublishAsync, http.PublishAsync);
             int strikesAt = _allowedMessages - _random.Next(MessagesPerFault / 2, MessagesPerFault);
-            await Task.WhenAny(_ledger.WhenCountReaches(strikesAt), publishers).WaitAsync(Aborted);
-            await StrikeAsync(http, isLimit: HasLimits && (!HasCrashes || fault % 2 == 0));
+            await Task.WhenAny(ledger.WhenCountReaches(strikesAt), publishers).WaitAsync(Aborted);
+            await StrikeAsync(http, fault);
             await publishers.WaitAsync(Aborted);
         }
 
@@ -93,7 +97,7 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
         await Eventually.TrueAsync(() => AmqpOffset == stored.Count, () => $"the AMQP reader stays at the offset {AmqpOffset}");
         await _ended.CancelAsync();
         await consumers;
-        _ledger.Judge(stored, await TakeDeadLettersAsync(), HasCrashes);
+        ledger.Judge(stored, await TakeDeadLettersAsync(), HasCrashes);
     }
 
     private async Task DeclareAsync()
@@ -122,15 +126,16 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
         }
         catch (Exception failure) when (!Aborted.IsCancellationRequested)
         {
-            _ledger.Findings.Enqueue($"a client has ended: {failure}");
+            ledger.Findings.Enqueue($"a client has ended: {failure}");
             throw;
         }
     }
 
-    private async Task StrikeAsync(HttpClients http, bool isLimit)
+    /// <summary>With crashes and three nodes, the third fault is always a cut-off, so that every gate has some.</summary>
+    private async Task StrikeAsync(HttpClients http, int fault)
     {
         EmbeddedNode node = _random.Next(2) == 0 ? broker.Leader : AnyNode(_random);
-        if (isLimit)
+        if (HasLimits && (!HasCrashes || fault % 2 == 0))
         {
             // The number of retries depends on timing, so it must not change the later numbers of the seed.
             var random = new Random(_random.Next());
@@ -147,9 +152,8 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
 
             await http.LimitAsync(random, null);
         }
-        else if (HasCrashes && broker.Nodes.Count > 1 && _random.Next(3) == 0)
+        else if (HasCrashes && broker.Nodes.Count > 1 && (fault == 3 || _random.Next(6) == 0))
         {
-            _ledger.HadCutOff = true;
             await node.CutOffAsync();
             await StayCutOffAsync(node);
             await node.ReconnectAsync();
@@ -191,7 +195,7 @@ internal sealed class History(int seed, EmbeddedBroker broker) : IDisposable
         List<int> ids = [];
         while (await broker.Client.ReceiveAsync(DeadQueue, maxMessages: 100) is { Count: > 0 } messages)
         {
-            ids.AddRange(messages.Select(message => _ledger.Identify(message.Properties.MessageId, message.Body.Span).Id));
+            ids.AddRange(messages.Select(message => ledger.Identify(message.Properties.MessageId, message.Body.Span).Id));
         }
 
         return ids;

@@ -1,4 +1,8 @@
 using System.Collections.Concurrent;
+using RaftMQ.Queues;
+using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Operations;
+using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Embedded.Tests.Histories;
 
@@ -52,15 +56,10 @@ internal sealed class Ledger
     private readonly ConcurrentQueue<(object Consumer, int Id, bool IsRedelivered)> _deliveries = [];
     private readonly ConcurrentQueue<(long Offset, int Id)> _reads = [];
     private readonly ConcurrentDictionary<int, TaskCompletionSource> _reached = [];
+    private readonly ConcurrentDictionary<int, bool> _unseenOffsets = [];
     private int _lastId;
 
     public int Count => _sent.Count;
-
-    /// <summary>
-    /// A node that was cut off returns the messages that it could not send, as if nobody had received them. So they look new
-    /// after later messages were delivered.
-    /// </summary>
-    public bool HadCutOff { get; set; }
 
     /// <summary>What the clients have found wrong by themselves.</summary>
     public ConcurrentQueue<string> Findings { get; } = [];
@@ -85,6 +84,22 @@ internal sealed class Ledger
         Sent message = Identify(id, body);
         _deliveries.Enqueue((consumer, message.Id, isRedelivered));
         return message.Fate == Fate.Requeue && !_requeued.TryAdd(message.Id, true) ? Fate.Accept : message.Fate;
+    }
+
+    /// <summary>
+    /// Records the messages that a node returns because it could not send them, for example after it was cut off. They come back
+    /// as new messages, possibly after later ones. The queue numbers its messages from 1, and the stream from 0.
+    /// </summary>
+    public void OnRequest(QueueRequest request)
+    {
+        if (request.Kind == OperationKind.Settle
+            && Request.Decode(request.Encoded) is Settle { Outcome: SettleOutcome.Unseen } unseen)
+        {
+            foreach (Receipt receipt in unseen.Receipts)
+            {
+                _unseenOffsets[(int)Position.SequenceOf(receipt.Position) - 1] = true;
+            }
+        }
     }
 
     /// <summary>Records a message of the stream. Each reader must get one offset after the other.</summary>
@@ -140,7 +155,9 @@ internal sealed class Ledger
             RequireGrowing(ofPublisher, id => id, "stored");
         }
 
-        foreach (IGrouping<object, int> ofConsumer in _deliveries.Where(each => !each.IsRedelivered && !HadCutOff)
+        Require(hadCrashes || _unseenOffsets.IsEmpty, $"{_unseenOffsets.Count} messages were returned without a delivery");
+        foreach (IGrouping<object, int> ofConsumer in _deliveries
+            .Where(each => !each.IsRedelivered && !offsets[each.Id].Any(_unseenOffsets.ContainsKey))
             .GroupBy(each => each.Consumer, each => each.Id))
         {
             RequireGrowing(ofConsumer, id => offsets[id].FirstOrDefault(), "delivered");
