@@ -60,9 +60,10 @@ public sealed class RaftNodeTests
             ValueTask<OperationResult> creating = cluster[1].SubmitAsync(QueueRequest.Of(new CreateVirtualHost(name)), Never);
 
             // An await would take longer than the rest of the replica's turn.
+            using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
             while (!creating.IsCompleted)
             {
-                Thread.SpinWait(1);
+                patience.Token.ThrowIfCancellationRequested();
             }
 
             VirtualHostList hosts = cluster[1].Status.VirtualHosts;

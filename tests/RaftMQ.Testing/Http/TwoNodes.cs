@@ -1,3 +1,4 @@
+using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Testing.InProcess;
 
@@ -9,6 +10,13 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
     public static async Task<TwoNodes> StartAsync()
     {
         TestCluster cluster = await Service.StartClusterAsync(2, new EngineLimits());
+        foreach (uint node in cluster.Nodes)
+        {
+            // A busy machine must not make a node look silent.
+            PeerInquiries inquiries = cluster.HostOf(node).Node.Inquiries;
+            cluster.BrokerOf(node).Peers.Connect((to, question, _) => inquiries.AskAsync(to, question, TestCluster.Patience));
+        }
+
         return new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));
     }
 
