@@ -27,7 +27,7 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     /// <summary>
     /// The connections that have not logged in yet. They must not fill the connection slots that are kept for other virtual
-    /// hosts. They get only half of the free slots, because an evicted connection needs a moment to close.
+    /// hosts, so they get only half of the free slots.
     /// </summary>
     public UnfinishedHandshakes Handshakes { get; } =
         new(() => Math.Min(options.MaxHandshakes, (options.MaxConnections - broker.Clients.Count + 1) / 2));

@@ -56,6 +56,25 @@ public sealed class PausedPublisherTests : ChannelTest
     }
 
     [Fact]
+    public async Task A_list_that_was_stored_in_part_goes_on_after_its_last_stored_message()
+    {
+        await DeclareAsync("a");
+        await LimitAsync(EngineLimit.MaxMessages, 37);
+        using var client = new RawConnection(Cluster);
+        FrameWriter frames = RawClient.WithChannel();
+        string[] bodies = [.. Enumerable.Range(1, 100).Select(i => $"{i}")];
+        Array.ForEach(bodies, body => AddPublish(frames, body));
+
+        await client.SendAsync(frames.Written);
+        await TestCluster.EventuallyAsync(() => Cluster.PausedBytes > 0);
+        await LimitAsync(EngineLimit.MaxMessages, 1_000);
+
+        await ConsumeAsync("a", "");
+        await WhenDeliveredAsync(bodies.Length);
+        Delivered.Select(each => each.Trim(':')).ShouldBe(bodies);
+    }
+
+    [Fact]
     public async Task The_acknowledgements_of_a_paused_channel_free_the_space_for_its_own_messages()
     {
         await FillAsync("in", 5);

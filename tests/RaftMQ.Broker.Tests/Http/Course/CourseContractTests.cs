@@ -119,7 +119,7 @@ public sealed class CourseContractTests
     [Theory]
     [InlineData("/topic")]
     [InlineData("/status")]
-    [InlineData("/v1/node")]
+    [InlineData("/v1/queues")]
     public async Task Head_responds_as_get_without_a_body(string path)
     {
         await using Service service = await Service.StartAsync();
