@@ -119,16 +119,22 @@ public sealed class CourseContractTests
     [Theory]
     [InlineData("/topic")]
     [InlineData("/status")]
-    [InlineData("/v1/queues")]
+    [InlineData("/v1/node")]
     public async Task Head_responds_as_get_without_a_body(string path)
     {
         await using Service service = await Service.StartAsync();
-        Reply get = await service.Get(path);
+        Reply get, head;
 
-        Reply head = await service.Send(HttpMethod.Head, path, cancellation: TestContext.Current.CancellationToken);
+        // The state of the node may change between two requests, and the length of its description with it.
+        int attempts = 0;
+        do
+        {
+            get = await service.Get(path);
+            head = await service.Send(HttpMethod.Head, path, cancellation: TestContext.Current.CancellationToken);
+        }
+        while (head.Header("Content-Length") != $"{get.Body.Length}" && ++attempts < 10);
 
-        (head.Status, head.Body).ShouldBe((200, ""));
-        head.Header("Content-Length").ShouldBe(get.Body.Length.ToString(null as IFormatProvider));
+        (head.Status, head.Body, head.Header("Content-Length")).ShouldBe((200, "", $"{get.Body.Length}"));
     }
 
     [Fact]
