@@ -1,11 +1,12 @@
 using System.Buffers.Binary;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// Builds the headers of a delivery as RabbitMQ does: adds the delivery count and the dead-letter history (<c>x-death</c>),
+/// Builds the headers of a delivery as RabbitMQ does: adds the delivery counts and the dead-letter history (<c>x-death</c>),
 /// removes BCC, and negates <c>x-delay</c> after the delay has passed.
 /// </summary>
 public static class DeliveryHeaders
@@ -17,20 +18,24 @@ public static class DeliveryHeaders
     private const int MaxRepeatedKeyBytes = 32 * 1024;
 
     /// <summary>Whether the result of <see cref="Of"/> may differ from the published headers. Decodes no header.</summary>
-    public static bool MayChange(Origin? origin, int failures) =>
-        failures > 0 || origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
+    public static bool MayChange(in Delivery delivery) =>
+        delivery.IsOfStream || delivery.Message.Failures > 0 || AcquiredCountOf(delivery) > 0
+        || delivery.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
 
     /// <summary>The headers for a consumer. Headers that the broker adds replace published headers of the same name.</summary>
     /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
-    /// <param name="origin">How the message came into its queue.</param>
-    /// <param name="failures">How many deliveries from this queue have failed.</param>
-    /// <param name="streamOffset">The offset of a message from a stream.</param>
-    public static FieldTable Of(MessageProperties published, Origin? origin, int failures, long? streamOffset = null)
+    public static FieldTable Of(MessageProperties published, in Delivery delivery)
     {
+        (Origin? origin, int failures) = (delivery.Origin, delivery.Message.Failures);
         FieldTable own = published.Headers ?? default;
         long deliveries = failures > 0 ? failures : origin?.EarlierDeliveries ?? 0;
         List<KeyValuePair<string, object?>> added = deliveries > 0 ? [new("x-delivery-count", deliveries)] : [];
-        if (streamOffset is not null)
+        if (AcquiredCountOf(delivery) is > 0 and long earlier)
+        {
+            added.Add(new("x-acquired-count", earlier));
+        }
+
+        if (delivery.StreamOffset is { } streamOffset)
         {
             added.Add(new(Streams.StreamArguments.Offset, streamOffset));
         }
@@ -54,6 +59,10 @@ public static class DeliveryHeaders
         // types.
         return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
     }
+
+    /// <summary>The earlier deliveries from a quorum queue, whether they failed or not, as in RabbitMQ 4.3.</summary>
+    private static long AcquiredCountOf(in Delivery delivery) =>
+        delivery is { QueueType: QueueType.Quorum, Message.IsRedelivered: true } ? delivery.Message.DeliveryCount - 1 : 0;
 
     /// <summary>
     /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would be delayed again when a client publishes a copy. A

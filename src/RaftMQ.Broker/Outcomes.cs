@@ -108,11 +108,6 @@ public static class Outcomes
         {
             Queue = queue,
         },
-        Refusal.SettingsDiffer when reply.Setting == QueueSetting.Stream => OfTheQueue(
-            Reason.SettingsDiffer, queue, reply, $"\"{queue}\" is {(reply.Limit == 0 ? "not a" : "a")} stream") with
-        {
-            Advice = "this cannot change: create another queue",
-        },
         Refusal.SettingsDiffer => OfTheQueue(
             Reason.SettingsDiffer, queue, reply,
             $"the setting {SettingText.NameOf(reply.Setting)} of \"{queue}\" is "
@@ -177,16 +172,33 @@ public static class Outcomes
         Refusal.NoSuchOffset => new Problem(Reason.NoSuchOffset) { Queue = queue },
         Refusal.OffsetAfterEnd => Problem.Of(
             Reason.BadValue, $"the offset is after the end of \"{queue}\"", $"use 0 to {reply.Limit}"),
-        Refusal.FixedSetting => FixedSetting(reply.Setting),
+        Refusal.IdleOption => Problem.Of(
+            Reason.BadValue, "a message in a stream has no delay, priority or time to live of its own",
+            "leave them out, or publish to a classic or quorum queue"),
         _ => new Problem(Reason.Internal),
     };
 
-    /// <summary>Creates the <see cref="Problem"/> for a setting that the type of a queue does not allow.</summary>
-    public static Problem FixedSetting(QueueSetting setting) => setting == QueueSetting.Stream
-        ? Problem.Of(Reason.BadValue, "the setting stream is fixed when a queue is created", "create another queue")
-        : Problem.Of(
-            Reason.BadValue, $"a stream does not have the setting {SettingText.NameOf(setting)}",
-            $"use only {string.Join(", ", SettingTable.Rows.Where(row => row.IsOfStreams).Select(row => row.Name))}");
+    /// <summary>Creates the <see cref="Problem"/> for a queue that exists with another type.</summary>
+    public static Problem OtherType(string queue, QueueType type) =>
+        new(Reason.SettingsDiffer, $"\"{queue}\" has the type {QueueDeclaration.NameOf(type)}")
+        {
+            Queue = queue,
+            Setting = "type",
+            Advice = "the type cannot change: create another queue",
+        };
+
+    /// <summary>Creates the <see cref="Problem"/> for an override that cannot act in a queue of a type.</summary>
+    public static Problem IdleSetting(SettingRow row, QueueType type)
+    {
+        IEnumerable<string> ofStreams = SettingTable.Rows.Where(each => each.IsOf(QueueType.Stream)).Select(each => each.Name);
+        (string what, string advice) = (row.IsOf(type), type) switch
+        {
+            (true, _) => ($"this value of {row.Name} needs {row.Needs!.Value.What}", "set both"),
+            (_, QueueType.Quorum) => ($"only a classic queue has the setting {row.Name}", "a quorum queue has 32 priorities"),
+            _ => ($"a stream does not have the setting {row.Name}", $"use only {string.Join(", ", ofStreams)}"),
+        };
+        return Problem.Of(Reason.BadValue, what, advice) with { Field = row.Name };
+    }
 
     private static Problem LimitReached(in RequestResult reply)
     {

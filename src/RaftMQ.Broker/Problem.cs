@@ -44,9 +44,6 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>Why the queue engine has refused the request; <see cref="Refusal.None"/> for all other problems.</summary>
     public Refusal Refusal { get; init; }
 
-    /// <summary>With <see cref="Refusal.SettingsDiffer"/>: the setting that differs, and its current value.</summary>
-    public (QueueSetting Setting, long Value)? DifferingSetting { get; init; }
-
     /// <summary>
     /// Whether the problem is that the node could not read the state that it needs to check a login or a permission.
     /// </summary>

@@ -18,7 +18,7 @@ public static class PropertyRules
     /// <exception cref="ProblemException">The expiration is invalid, or CC or BCC is not a list.</exception>
     public static NewMessage Apply(NewMessage publish, MessageProperties properties)
     {
-        publish = publish with { Priority = properties.Priority ?? 0, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };
+        publish = publish with { Priority = properties.Priority, TimeToLiveMs = TimeToLiveOf(properties.Expiration) };
         foreach (Field header in properties.Headers ?? default)
         {
             ReadOnlySpan<byte> name = header.Name.Span;

@@ -9,16 +9,6 @@ public static class QueueArguments
 {
     private const string TypeArgument = QueueDeclaration.TypeArgument;
 
-    private static readonly HashSet<string> _withEffect =
-        [TypeArgument, .. SettingTable.Rows.SelectMany(row => row.Keys).Select(key => key.Argument)];
-
-    /// <summary>The names of the arguments that no setting reads.</summary>
-    public static string[] WithoutEffect(FieldTable arguments)
-    {
-        List<Field> written = [.. arguments];
-        return [.. written.Select(field => $"{new Utf8Text(field.Name)}").Except(_withEffect)];
-    }
-
     /// <summary>Reads a declaration. Adds the queue type to the arguments if missing, as RabbitMQ does.</summary>
     /// <param name="flags">AMQP's flags. The owner is the session id for an exclusive queue, otherwise 0.</param>
     /// <param name="defaultType">The default queue type of the virtual host.</param>
@@ -37,18 +27,18 @@ public static class QueueArguments
         {
             List<Field> others = [.. arguments];
             others.RemoveAll(field => new Utf8Text(field.Name) == Utf8Text.Of(TypeArgument));
-            string implied = NameOf(defaultType != QueueType.Native && property is null ? defaultType : QueueType.Classic);
+            string implied = QueueDeclaration.NameOf(property is null ? defaultType : QueueType.Classic);
             arguments = FieldTable.Join([.. others, .. FieldTable.Of([new(TypeArgument, implied)])]);
         }
 
         QueueType type =
             TypeOf(Find(arguments, TypeArgument)!.Value.ToObject(), $"invalid arg '{TypeArgument}' for queue '{name}'");
         RequireSize(arguments, QueueDeclaration.MaxArgumentBytes, $"queue '{name}'");
-        var declaration = QueueDeclaration.Of(type, arguments, flags.Durable && flags.Owner == 0, flags.AutoDelete);
+        var declaration = new QueueDeclaration(type, arguments, flags.Durable && flags.Owner == 0, flags.AutoDelete);
         fault = declaration.Fault() is var (argument, advice) ? $"invalid arg '{argument}' for queue '{name}': {advice}"
             : type != QueueType.Classic && property is not null
                 ? $"invalid property '{property}' for queue '{name}': "
-                    + $"a {NameOf(type)} queue is durable, and not exclusive or auto-delete"
+                    + $"a {QueueDeclaration.NameOf(type)} queue is durable, and not exclusive or auto-delete"
             : null;
         return declaration;
     }
@@ -57,23 +47,15 @@ public static class QueueArguments
     public static string? Inequivalence(QueueInfo queue, QueueDeclaration received, string virtualHost) =>
         queue.Declaration.Difference(received) is var (name, wanted, current)
             ? $"inequivalent arg '{name}' for queue '{queue.Name}' in vhost '{virtualHost}': received {wanted} but current is "
-                + current + (name is "durable" or TypeArgument ? "" : "; raftmq queue set changes settings")
+                + current + (name is "durable" or TypeArgument ? "" : "; declare the same, and use a policy or raftmq queue set")
             : null;
-
-    /// <summary>The name of a queue type for RabbitMQ's clients. They see a native queue as a quorum queue.</summary>
-    public static string NameOf(QueueType type) =>
-        type == QueueType.Classic ? "classic" : type == QueueType.Stream ? "stream" : "quorum";
 
     /// <summary>Parses the name of a queue type.</summary>
     /// <exception cref="ProblemException">The type is not supported. The error text begins with
     /// <paramref name="what"/>.</exception>
-    public static QueueType TypeOf(object? name, string what) => name switch
-    {
-        "classic" => QueueType.Classic,
-        "quorum" => QueueType.Quorum,
-        "stream" => QueueType.Stream,
-        _ => throw Refused($"{what}: unsupported queue type", "use classic, quorum or stream"),
-    };
+    public static QueueType TypeOf(object? name, string what) =>
+        QueueDeclaration.TypeNamed(name as string)
+            ?? throw Refused($"{what}: unsupported queue type", "use classic, quorum or stream");
 
     /// <summary>The first field with this name, or null.</summary>
     internal static Field? Find(FieldTable arguments, string name)

@@ -32,6 +32,14 @@ internal sealed partial class ApiClient
         string queue, JsonObject settings, CancellationToken cancellation) =>
         SendAsync<ChangeQueueResponse>(new(HttpMethod.Patch, $"queues/{Segment(queue)}", ApiJson.Utf8(settings)), cancellation);
 
+    /// <summary>Removes the overrides of some settings, or all overrides if no setting is named.</summary>
+    public Task<ApiReply<ChangeQueueResponse>> RemoveOverridesAsync(
+        string queue, string[] settings, CancellationToken cancellation)
+    {
+        string query = settings is [] ? "" : $"?settings={Uri.EscapeDataString(string.Join(',', settings))}";
+        return SendAsync<ChangeQueueResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}/overrides{query}"), cancellation);
+    }
+
     /// <summary>Deletes a queue with its messages.</summary>
     public Task<ApiReply<MessageCountResponse>> DeleteQueueAsync(string queue, CancellationToken cancellation) =>
         SendAsync<MessageCountResponse>(new(HttpMethod.Delete, $"queues/{Segment(queue)}"), cancellation);
@@ -100,10 +108,6 @@ internal sealed partial class ApiClient
     /// <summary>Lists the policies of the virtual host.</summary>
     public Task<ApiReply<PolicyListResponse>> ListPoliciesAsync(CancellationToken cancellation) =>
         SendAsync<PolicyListResponse>(new(HttpMethod.Get, "policies"), cancellation);
-
-    /// <summary>Reads the pattern and the settings of a policy.</summary>
-    public Task<ApiReply<PolicyResponse>> GetPolicyAsync(string policy, CancellationToken cancellation) =>
-        SendAsync<PolicyResponse>(new(HttpMethod.Get, $"policies/{Segment(policy)}"), cancellation);
 
     /// <summary>Deletes a policy. The queues that matched the policy use their own settings again.</summary>
     public Task<ApiReply<EmptyResponse>> DeletePolicyAsync(string policy, CancellationToken cancellation) =>

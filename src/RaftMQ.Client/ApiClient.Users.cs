@@ -67,8 +67,12 @@ internal sealed partial class ApiClient
         DeleteAccountAsync($"tokens/{Segment(id)}", cancellation);
 
     /// <summary>Creates a virtual host. A virtual host that exists is not an error.</summary>
-    public Task<ApiReply<CreateVirtualHostResponse>> CreateVirtualHostAsync(string vhost, CancellationToken cancellation) =>
-        SendAsync<CreateVirtualHostResponse>(new(HttpMethod.Put, $"vhosts/{Segment(vhost)}"), cancellation);
+    public Task<ApiReply<CreateVirtualHostResponse>> CreateVirtualHostAsync(
+        string vhost, CancellationToken cancellation, string? defaultQueueType = null)
+    {
+        string query = defaultQueueType is null ? "" : $"?defaultQueueType={Uri.EscapeDataString(defaultQueueType)}";
+        return SendAsync<CreateVirtualHostResponse>(new(HttpMethod.Put, $"vhosts/{Segment(vhost)}{query}"), cancellation);
+    }
 
     /// <summary>Lists the virtual hosts that the user may see.</summary>
     public Task<ApiReply<VirtualHostListResponse>> ListVirtualHostsAsync(CancellationToken cancellation) =>

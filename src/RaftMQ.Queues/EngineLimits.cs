@@ -35,12 +35,6 @@ public sealed record EngineLimits
     private const int MaxWork = 1_000_000;
     private const int MaxSteps = 100_000_000;
 
-    /// <summary>
-    /// The highest allowed value of <see cref="MaxPolicies"/>. The value is low, because each declaration of a queue matches the
-    /// queue's name against all policies.
-    /// </summary>
-    private const int HighestMaxPolicies = 1_000;
-
     /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
 
@@ -98,8 +92,8 @@ public sealed record EngineLimits
     /// <summary>The maximum number of stored offsets of all streams together. Default 50,000.</summary>
     public int MaxOffsets { get; init; } = 50_000;
 
-    /// <summary>The maximum number of policies. Default and highest value 1,000.</summary>
-    public int MaxPolicies { get; init; } = HighestMaxPolicies;
+    /// <summary>The maximum number of policies. Default 31,000: one for each queue, and some for many queues.</summary>
+    public int MaxPolicies { get; init; } = 31_000;
 
     /// <summary>
     /// The maximum size of the state, in bytes as <see cref="Footprint"/> counts them. The leader sets this limit to the lowest
@@ -158,9 +152,8 @@ public sealed record EngineLimits
     public static ValueRange RangeOf(EngineLimit limit) => limit switch
     {
         EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings
-            or EngineLimit.MaxOffsets => new ValueRange(0, HighestMaxQueues),
+            or EngineLimit.MaxOffsets or EngineLimit.MaxPolicies => new ValueRange(0, HighestMaxQueues),
         EngineLimit.MaxMessageBytes => new ValueRange(0, MessageContent.MaxBodyBytes),
-        EngineLimit.MaxPolicies => new ValueRange(0, HighestMaxPolicies),
         EngineLimit.MaxKeys => new ValueRange(0, HighestMaxKeys),
         EngineLimit.IdempotencyKeyWindowMs => new ValueRange(0, MaxDelayMs),
         EngineLimit.WorkPerRequest or EngineLimit.WorkPerMessage => new ValueRange(0, MaxWork),

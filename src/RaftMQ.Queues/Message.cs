@@ -43,9 +43,9 @@ public readonly record struct Message : IPageValue
     private const int ReasonShift = 6;
 
     /// <summary>A message without a time to live, deliveries or flags.</summary>
-    internal Message(ulong entry, uint offset, uint length, uint bodyLength, byte priority, long publishedMs)
+    internal Message(ulong entry, uint offset, uint length, uint bodyLength, byte? priority, long publishedMs)
     {
-        EntryWord = ((entry << PriorityBits) | priority) << FlagBits;
+        EntryWord = ((entry << PriorityBits) | (uint)Math.Min(priority + 1 ?? 0, byte.MaxValue)) << FlagBits;
         PlaceWord = (((ulong)offset << HeadBits) | (length - bodyLength)) << FailureBits;
         TimeWord = (ulong)publishedMs << DeliveryCountBits;
         BodyWord = bodyLength;
@@ -91,10 +91,10 @@ public readonly record struct Message : IPageValue
     public uint BodyLength => (uint)(BodyWord & MaxSize);
 
     /// <summary>
-    /// The priority that the publisher requested. The queue may use a lower priority, which is stored in the
-    /// <see cref="Position"/>.
+    /// The priority that the publisher requested; null for none. 255 is stored as 254, so that eight bits hold all
+    /// cases. The priority that the queue uses is in the <see cref="Position"/>.
     /// </summary>
-    public byte Priority => (byte)(EntryWord >> FlagBits);
+    public byte? Priority => (byte)(EntryWord >> FlagBits) is > 0 and var stored ? (byte)(stored - 1) : null;
 
     /// <summary>
     /// The log time from which the message could first be delivered, in milliseconds: the time of the publish, or the end of the
@@ -142,7 +142,7 @@ public readonly record struct Message : IPageValue
 
     private Flag Flags => (Flag)EntryWord;
 
-    /// <summary>48 bits for the entry, 8 for the priority, 8 for the flags.</summary>
+    /// <summary>48 bits for the entry, 8 for the priority plus one, 8 for the flags.</summary>
     private ulong EntryWord { get; init; }
 
     /// <summary>25 bits for the offset, 19 for the length without the body, 20 for the failures.</summary>

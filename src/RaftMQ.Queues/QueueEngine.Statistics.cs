@@ -17,12 +17,12 @@ public sealed partial class QueueEngine
     /// <summary>The statistics of the queue with this id, or null if the queue does not exist.</summary>
     public QueueStatistics? StatisticsOf(uint queue) => _state.Queues.Find(queue)?.ToStatistics(CountedSince);
 
-    /// <summary>The settings that the policy or the operator policy of a queue sets; none if the queue does not exist.</summary>
-    public QueueSetting[] SettingsOfPolicies(QueueName name) => _state.Queues.Find(name) is not { } queue ? [] :
-    [
-        .. Enum.GetValues<QueueSetting>().Where(setting => setting != QueueSetting.None
-            && (queue.Policy?.Settings.Names(setting) == true || queue.OperatorPolicy?.Settings.Names(setting) == true)),
-    ];
+    /// <summary>The layers of a queue. If the queue does not exist: those that it would get with a declaration.</summary>
+    public SettingLayers LayersOf(QueueName name, QueueDeclaration declaration)
+    {
+        long steps = 0;
+        return _state.Queues.Find(name)?.Layers ?? _state.Policies.Apply(name, new SettingLayers(declaration), ref steps);
+    }
 
     /// <summary>
     /// The statistics of the queues that exist now. Entries may be applied between the steps of the enumeration, so a caller can

@@ -414,7 +414,7 @@ public sealed partial class QueueEngine
         _state.Policies.Find(virtualHost, name, isOperator);
 
     /// <summary>All policies and operator policies, in the order in which they are tried.</summary>
-    public IReadOnlyList<Policy> Policies() => _state.Policies.InOrder;
+    public IReadOnlyCollection<Policy> Policies() => _state.Policies.InOrder;
 
     [MemberNotNull(nameof(_state), nameof(_scope), nameof(_rules), nameof(_hash))]
     private void Begin(EngineState state)

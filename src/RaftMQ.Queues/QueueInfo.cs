@@ -14,8 +14,11 @@ public sealed record QueueInfo(
     ulong NextSequence,
     int Consumers)
 {
-    /// <summary>The type and arguments of the queue, including the changes that were made after its declaration.</summary>
-    public QueueDeclaration Declaration { get; init; } = QueueDeclaration.Default;
+    /// <summary>The declaration, the overrides and the policies, from which the settings come.</summary>
+    public SettingLayers Layers { get; init; } = new(QueueDeclaration.WithPresets(QueueType.Classic));
+
+    /// <summary>The type, the flags and the arguments.</summary>
+    public QueueDeclaration Declaration => Layers.Declaration;
 
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
@@ -23,14 +26,11 @@ public sealed record QueueInfo(
     /// <summary>See <see cref="Operations.PauseQueue"/>.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>The settings that the queue would have without policies.</summary>
-    public QueueSettings Declared => Declaration.Settings;
-
     /// <summary>The name of the policy that applies to the queue; null for none.</summary>
-    public Utf8Text? Policy { get; init; }
+    public Utf8Text? Policy => Layers.Policy?.Name;
 
     /// <summary>The name of the operator policy that applies to the queue; null for none.</summary>
-    public Utf8Text? OperatorPolicy { get; init; }
+    public Utf8Text? OperatorPolicy => Layers.OperatorPolicy?.Name;
 
     /// <summary>How many consumers wait for messages.</summary>
     public int Subscribed { get; init; }

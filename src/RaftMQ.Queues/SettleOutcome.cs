@@ -13,7 +13,7 @@ public enum SettleOutcome : byte
     /// </summary>
     Extend = 2,
 
-    /// <summary>The message returns to its position. No failure is counted, unless the queue counts all returns.</summary>
+    /// <summary>The message returns to its position. No failure is counted, and there is no retry delay.</summary>
     Release = 3,
 
     /// <summary>
@@ -23,26 +23,24 @@ public enum SettleOutcome : byte
     Unseen = 4,
 
     /// <summary>
-    /// The message returns after a delay, and a failure is counted. After too many failures, the message is parked.
+    /// The message returns after a delay, and a failure is counted. After too many failures, the message is parked. This is also
+    /// <c>basic.reject</c> with requeue.
     /// </summary>
     Fail = 5,
 
-    /// <summary>The message is parked.</summary>
+    /// <summary>The message is dead-lettered, or else parked.</summary>
     Reject = 6,
 
-    /// <summary>The message is removed without being accepted: an AMQP reject without requeue.</summary>
+    /// <summary>AMQP's reject or nack without requeue. Like <see cref="Reject"/>, but may drop the message.</summary>
     Discard = 7,
 
-    /// <summary>
-    /// An AMQP reject with requeue. Acts like <see cref="Fail"/>, but without a delay if the queue counts only
-    /// <see cref="FailureCounting.Failures"/>.
-    /// </summary>
-    Requeue = 8,
+    /// <summary><c>basic.nack</c> with requeue. Like <see cref="Fail"/>, unless the settings treat the two differently.</summary>
+    Nack = 8,
 
     /// <summary>
     /// Ends the consumer that holds the message, like a <see cref="Cancel"/> that returns the messages. With this outcome, one
     /// settle request can end all consumers of a closed AMQP channel, so that their messages return in order. If no consumer
-    /// holds the message, this outcome acts like <see cref="Release"/>.
+    /// holds the message, only this message returns.
     /// </summary>
     Close = 9,
 }

@@ -78,7 +78,7 @@ public readonly struct StreamView
             found[i] = new Delivery(0, Id, stored.Position, stored.Message)
             {
                 Origin = _queue.Messages.OriginOf(stored.Position, stored.Message),
-                IsOfStream = true,
+                QueueType = QueueType.Stream,
             };
         }
 

@@ -16,8 +16,8 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     /// <summary>The limits that an operator has set for the virtual host.</summary>
     public ResourceLimits Limits { get => field ?? ResourceLimits.None; init; } = ResourceLimits.None;
 
-    /// <summary>The type of a queue that a RabbitMQ client declares without a type. Default classic.</summary>
-    public QueueType DefaultQueueType { get; init; } = QueueType.Classic;
+    /// <summary>The type of a queue that is created without a type; null for the default in the node's configuration.</summary>
+    public QueueType? DefaultQueueType { get; init; }
 
     /// <summary>
     /// Whether the virtual host is being deleted. It then accepts nothing new, and disappears when it is empty.
@@ -30,4 +30,8 @@ public readonly record struct VirtualHostInfo(uint Id, Utf8Text Name)
     /// later publishes with the old value are refused too. The value may wrap.
     /// </summary>
     public uint Epoch { get; init; }
+
+    /// <summary>Reads the number of a type plus one, or 0 for none.</summary>
+    internal static QueueType? ReadQueueType(ref Entries.PayloadReader reader) =>
+        reader.Number((long)QueueType.Stream + 1) is > 0 and var number ? (QueueType)(number - 1) : null;
 }

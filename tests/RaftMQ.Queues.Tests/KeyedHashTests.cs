@@ -41,7 +41,7 @@ public sealed class KeyedHashTests
     [Fact]
     public void Chosen_deduplication_ids_do_not_count_as_equal()
     {
-        _engine.Declare("q", new QueueSettings { DeduplicationWindowMs = 60_000 });
+        _engine.Declare("q", QueueSettings.Default with { DeduplicationWindowMs = 60_000 });
 
         _engine.Do(TestEngine.Message("q", "a") with { Id = Name(1) });
         _engine.Do(TestEngine.Message("q", "b") with { Id = Name(2) });
@@ -63,7 +63,7 @@ public sealed class KeyedHashTests
     [Fact]
     public void Chosen_groups_do_not_block_each_other()
     {
-        _engine.Declare("q", new QueueSettings { MaxPerGroup = 1 });
+        _engine.Declare("q", QueueSettings.Default with { MaxPerGroup = 1 });
 
         _engine.Do(GroupingTests.Grouped("a", Name(1)));
         _engine.Do(GroupingTests.Grouped("b", Name(2)));

@@ -8,7 +8,7 @@ public sealed class PeekTests
     [Fact]
     public void Messages_are_found_by_their_state_and_nothing_changes()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 4, RetryDelayMs = 0 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 4, RetryDelayMs = 0 });
         for (int i = 0; i < 5; i++)
         {
             _engine.Publish("a", $"{i}");

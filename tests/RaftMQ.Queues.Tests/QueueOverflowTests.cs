@@ -14,7 +14,7 @@ public sealed class QueueOverflowTests
     [Fact]
     public void A_full_queue_refuses_messages_and_names_its_limit()
     {
-        _engine.Declare("a", new QueueSettings { MaxMessages = 2 });
+        _engine.Declare("a", QueueSettings.Default with { MaxMessages = 2 });
         _engine.Publish("a", "1");
         _engine.Do(TestEngine.Message("a", "2") with { DelayMs = 1_000 });
 
@@ -28,12 +28,11 @@ public sealed class QueueOverflowTests
     [Fact]
     public void A_queue_that_is_full_of_bytes_takes_what_still_fits()
     {
-        int length = TestEngine.Message("a", "body").Content.EncodedBytes;
-        _engine.Declare("a", new QueueSettings { MaxBytes = (2 * length) + 1 });
+        _engine.Declare("a", QueueSettings.Default with { MaxBytes = 9 });
         _engine.Publish("a", "body");
 
         _engine.Publish("a", "body..").ShouldBe(
-            RefusedByA(Refusal.QueueFull, QueueSetting.MaxBytes, (2 * length) + 1));
+            RefusedByA(Refusal.QueueFull, QueueSetting.MaxBytes, 9));
 
         _engine.Publish("a", "body.").Refusal.ShouldBe(Refusal.None);
     }
@@ -43,16 +42,16 @@ public sealed class QueueOverflowTests
     [InlineData(QueueOverflow.DropOldest)]
     public void A_message_that_never_fits_is_too_large(QueueOverflow overflow)
     {
-        _engine.Declare("a", new QueueSettings { MaxBytes = 10, Overflow = overflow });
+        _engine.Declare("a", QueueSettings.Default with { MaxBytes = 10, Overflow = overflow });
 
-        _engine.Publish("a", "a long message").ShouldBe(
+        _engine.Do(TestEngine.Message("a", "a long message") with { IsStrict = true }).ShouldBe(
             RefusedByA(Refusal.MessageTooLarge, QueueSetting.MaxBytes, 10));
     }
 
     [Fact]
     public void Returned_messages_may_exceed_the_limit()
     {
-        _engine.Declare("a", new QueueSettings { MaxMessages = 1 });
+        _engine.Declare("a", QueueSettings.Default with { MaxMessages = 1 });
         _engine.Publish("a", "1");
         Delivery delivery = _engine.Receive("a").Single();
         _engine.Publish("a", "2");
@@ -64,9 +63,10 @@ public sealed class QueueOverflowTests
     }
 
     [Fact]
-    public void The_oldest_message_of_the_lowest_priority_is_dropped()
+    public void The_head_is_dropped_even_if_it_has_the_highest_priority()
     {
-        _engine.Declare("a", new QueueSettings { MaxMessages = 3, MaxPriority = 5, Overflow = QueueOverflow.DropOldest });
+        _engine.Declare(
+            "a", QueueSettings.Default with { MaxMessages = 3, MaxPriority = 5, Overflow = QueueOverflow.DropOldest });
         foreach (byte priority in new byte[] { 1, 0, 0, 5, 1 })
         {
             _engine.Do(TestEngine.Message("a", $"{priority}") with { Priority = priority }).Refusal.ShouldBe(Refusal.None);
@@ -74,13 +74,26 @@ public sealed class QueueOverflowTests
 
         _engine.Queue("a").Counters.Dropped.ShouldBe(2);
         _engine.Receive("a", max: 5);
-        _engine.Delivered().ShouldBe(["5", "1", "1"]);
+        _engine.Delivered().ShouldBe(["1", "0", "0"]);
+    }
+
+    [Fact]
+    public void A_limit_drops_no_parked_message_of_a_queue_with_the_presets()
+    {
+        _engine.Declare("a", QueueSettings.Default with { MaxMessages = 2 });
+        for (int i = 0; i < 20; i++)
+        {
+            _engine.Publish("a", $"{i}");
+            _engine.Settle(_engine.Receive("a").Single(), i % 2 == 0 ? SettleOutcome.Reject : SettleOutcome.Discard);
+        }
+
+        _engine.Queue("a").Parked.ShouldBe(20);
     }
 
     [Fact]
     public void Free_consumers_get_messages_before_any_is_dropped()
     {
-        _engine.Declare("a", new QueueSettings { MaxMessages = 0, Overflow = QueueOverflow.DropOldest });
+        _engine.Declare("a", QueueSettings.Default with { MaxMessages = 0, Overflow = QueueOverflow.DropOldest });
         _engine.Subscribe("a", consumer: 1, prefetch: 1);
 
         _engine.Publish("a", "1");
@@ -95,7 +108,7 @@ public sealed class QueueOverflowTests
     public void A_lower_limit_drops_old_messages_within_the_budget()
     {
         _engine.Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerRequest = 10, WorkPerAdvance = 20 })));
-        _engine.Declare("a", new QueueSettings { Overflow = QueueOverflow.DropOldest });
+        _engine.Declare("a", QueueSettings.Default with { Overflow = QueueOverflow.DropOldest });
         for (int i = 0; i < 100; i++)
         {
             _engine.Publish("a", $"{i}");
@@ -116,7 +129,7 @@ public sealed class QueueOverflowTests
         int length = TestEngine.Message("a", "1").Content.EncodedBytes;
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessages, 3)));
         _engine.Declare("a");
-        _engine.Declare("b", new QueueSettings { MaxMessages = 1, Overflow = QueueOverflow.DropOldest });
+        _engine.Declare("b", QueueSettings.Default with { MaxMessages = 1, Overflow = QueueOverflow.DropOldest });
         _engine.Publish("a", "1");
         _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Reject);
         _engine.Publish("a", "2");

@@ -94,16 +94,15 @@ public sealed class StreamViewTests
     }
 
     [Fact]
-    public void A_policy_gives_a_stream_only_its_retention_and_never_changes_a_type()
+    public void A_stream_stores_only_the_overrides_that_it_has()
     {
         _engine.Declare("s", _stream);
-        _engine.Declare("q");
         SettingChanges changes = new SettingChanges().Set(QueueSetting.MaxMessages, 5).Set(QueueSetting.MaxPriority, 3)
-            .Set(QueueSetting.Stream, 1).SetDeadLetters(DeadLetterTarget.Queue("q"));
+            .SetDeadLetters(DeadLetterTarget.Queue("q"));
 
-        _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, changes)));
+        _engine.Do(new ChangeQueue(QueueName.Of("s"), changes));
 
         _engine.Queue("s").Settings.ShouldBe(_stream with { MaxMessages = 5 });
-        _engine.Queue("q").Settings.IsStream.ShouldBeFalse();
+        _engine.Queue("s").Layers.Overrides.Values.ShouldHaveSingleItem();
     }
 }

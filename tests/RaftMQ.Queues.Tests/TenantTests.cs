@@ -4,6 +4,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Settings;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Tests;
@@ -127,7 +128,7 @@ public sealed class TenantTests
     public void A_dead_letter_moves_although_its_virtual_host_is_above_a_limit()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "m");
         _engine.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0).With(Resource.Bytes, 0)));
 
@@ -182,7 +183,7 @@ public sealed class TenantTests
 
     private void PrepareBothHosts()
     {
-        var settings = new QueueSettings { DeduplicationWindowMs = 1_000 };
+        QueueSettings settings = QueueSettings.Default with { DeduplicationWindowMs = 1_000 };
         _engine.Do(new DeclareQueue(Name(0, "q"), settings));
         _engine.Do(new DeclareQueue(Name(_shop, "q"), settings));
     }
@@ -214,7 +215,7 @@ public sealed class TenantTests
             Resource.Exchanges => _engine.Do(new DeclareExchange(host, Utf8Text.Of(name), new(ExchangeType.Direct))),
             Resource.Bindings => _engine.Do(new Bind(host, Fanout, Utf8Text.Of("q"), Utf8Text.Of(name))),
             Resource.Consumers => _engine.Do(new Subscribe(Name(host, "q"), ++_lastConsumer, 1, 0)),
-            Resource.Policies => _engine.Do(new SetPolicy(new Policy(host, Utf8Text.Of(name), default, 0, new SettingChanges()))),
+            Resource.Policies => _engine.Do(new SetPolicy(Written.Policy("max-length=5", name: name, host: host))),
             Resource.DeduplicationIds => _engine.Do(Message(host, "q") with { Id = Encoding.UTF8.GetBytes(name) }),
             Resource.IdempotencyKeys => _engine.Do(Message(host, "q"), key: name),
             _ => _engine.Do(Message(host, "q")),

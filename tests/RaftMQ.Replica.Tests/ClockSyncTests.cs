@@ -189,7 +189,7 @@ public sealed class ClockSyncTests
     {
         Start(nodes: outage == "the only node pauses" ? 1 : 3);
         var name = QueueName.Of("unused");
-        _cluster.Do(1, QueueRequest.Of(new DeclareQueue(name, new QueueSettings { ExpiresUnusedMs = 5_000 })));
+        _cluster.Do(1, QueueRequest.Of(new DeclareQueue(name, QueueSettings.Default with { ExpiresUnusedMs = 5_000 })));
         TestNode[] stopped = [.. _cluster.Nodes.Where(node => outage == "all nodes stop" || node != _cluster.Leader)];
 
         Array.ForEach(stopped, node => node.Kill());

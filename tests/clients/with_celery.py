@@ -56,7 +56,7 @@ def handle(number):
 
 def check_groups():
     url = os.environ["RAFTMQ_URLS"].split()[0] + "/v1/policies/ordered"
-    policy = '{"pattern": "celery", "settings": {"maxPerGroup": 1}}'
+    policy = '{"pattern": "^celery$", "settings": {"maxPerGroup": 1}}'
     # The previous client may have just killed this node.
     retries = ["--retry", "20", "--retry-delay", "1", "--retry-all-errors"]
     subprocess.run(["curl", "--silent", "--fail", *retries, "-X", "PUT", "--json", policy, url], check=True, capture_output=True)

@@ -1,6 +1,6 @@
 """Publishes and consumes with pika while the leader is killed. No confirmed message may be lost.
 
-Before that, reads a stream and consumes message groups.
+Before that, reads a stream, consumes message groups, and returns messages that must wait for their retry across the kill.
 """
 import os
 import subprocess
@@ -123,10 +123,49 @@ def consume_groups(channel):
     print("pika: a held message blocked only its own group")
 
 
+RETRY_SECONDS = 4
+DELAYED = {"disabled": [], "all": ["reject", "nack"], "failed": ["reject"], "returned": ["nack"]}
+returned_at = {}
+
+
+def return_messages(channel):
+    """Rejects one message and nacks another, for each type of delayed retry."""
+    channel.confirm_delivery()
+    for kind in DELAYED:
+        queue = f"with-pika-retry-{kind}"
+        retry = {"x-delayed-retry-type": kind, "x-delayed-retry-min": RETRY_SECONDS * 1000}
+        channel.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", **retry})
+        for body in [b"reject", b"nack"]:
+            channel.basic_publish("", queue, body)
+        first, second = (channel.basic_get(queue)[0].delivery_tag for _ in range(2))
+        returned_at[kind] = time.monotonic()
+        channel.basic_reject(first)
+        channel.basic_nack(second)
+        channel.queue_declare(queue, passive=True)
+
+
+retried = set()
+
+
+def receive_retries(channel):
+    for kind, delayed in DELAYED.items():
+        method, _, body = channel.basic_get(f"with-pika-retry-{kind}")
+        if method is not None:
+            waited = time.monotonic() - returned_at[kind]
+            assert body.decode() not in delayed or waited >= RETRY_SECONDS, f"{kind}: {body} came after {waited} s"
+            retried.add((kind, body))
+            channel.basic_ack(method.delivery_tag)
+
+
 with pika.BlockingConnection([pika.ConnectionParameters("127.0.0.1", port) for port in PORTS]) as first:
     read_stream(first.channel())
     consume_groups(first.channel())
+    return_messages(first.channel())
 in_any_connection(publish)
+while len(retried) < 2 * len(DELAYED):
+    assert time.monotonic() < max(returned_at.values()) + 60, f"only these retries came: {retried}"
+    in_any_connection(receive_retries)
+    time.sleep(0.1)
 while len(received) < COUNT:
     in_any_connection(consume)
 assert received == set(range(COUNT)), "other messages came than were published"

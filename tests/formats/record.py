@@ -80,7 +80,7 @@ def add_queues(host):
     ask("PUT /v1/queues/audit/offsets/reader", {"offset": 2})
     fill("paused", {}, "waits")
     ask("POST /v1/queues/paused/pause")
-    ask("PUT /v1/policies/short", {"pattern": "click*", "settings": {"maxMessages": 2, "overflow": "drop-oldest"}})
+    ask("PUT /v1/policies/short", {"pattern": "^click", "settings": {"maxMessages": 2, "overflow": "drop-oldest"}})
     fill("clicks", {}, "c1", "c2", "c3")
     fill("left", {})
     fill("right", {})

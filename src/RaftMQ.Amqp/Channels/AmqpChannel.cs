@@ -211,7 +211,7 @@ internal sealed class AmqpChannel
             // The messages of all consumers return together, so that they keep their order. Deliveries stop first, so that no
             // consumer of this channel receives the messages again.
             await _consumers.StopDeliveriesAsync();
-            ReturnAll(SettleOutcome.Close);
+            ReturnAll();
             Settlements.Send();
         }
 
@@ -248,7 +248,7 @@ internal sealed class AmqpChannel
     }
 
     /// <summary>Returns all messages that the client has not settled to their queues.</summary>
-    public void ReturnAll(SettleOutcome outcome = SettleOutcome.Release)
+    public void ReturnAll(SettleOutcome outcome = SettleOutcome.Close)
     {
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(0))
         {
@@ -356,8 +356,8 @@ internal sealed class AmqpChannel
         {
             AmqpMethod.BasicAck => SettleOutcome.Accept,
             _ when !requeues => SettleOutcome.Discard,
-            AmqpMethod.BasicReject => SettleOutcome.Requeue,
-            _ => SettleOutcome.Release,
+            AmqpMethod.BasicReject => SettleOutcome.Fail,
+            _ => SettleOutcome.Nack,
         };
         if (!isMultiple && !_transaction.IsOn)
         {

@@ -152,8 +152,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         frames.ShortBytes((origin is null ? content.Exchange : origin.Exchange.Bytes).Span);
         frames.ShortBytes((origin is null ? content.RoutingKey : origin.RoutingKey.Bytes).Span);
         frames.EndFrame();
-        ReadOnlyMemory<byte> properties =
-            PropertyBytes.Delivered(content.Properties, _delivery.Origin, _delivery.Message.Failures, _delivery.StreamOffset);
+        ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(content.Properties, _delivery);
         frames.ContentHeader(consumer.Channel.Number, properties.Span, content.Body.Length);
         MessageSpans.RecordDelivery(consumer.Queue, content, "amqp");
         return true;

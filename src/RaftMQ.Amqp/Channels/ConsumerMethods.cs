@@ -331,8 +331,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         frames.ShortBytes((origin is null ? message.Content.RoutingKey : origin.RoutingKey.Bytes).Span);
         frames.Long(ready);
         frames.EndFrame();
-        ReadOnlyMemory<byte> properties =
-            PropertyBytes.Delivered(message.Content.Properties, message.Delivery.Origin, message.Delivery.Message.Failures);
+        ReadOnlyMemory<byte> properties = PropertyBytes.Delivered(message.Content.Properties, message.Delivery);
         frames.Content(channel.Number, properties.Span, message.Content.Body.Span, channel.Connection.MaxFrameBytes);
 
         // Delivery tags must increase in the order of sending. Otherwise an acknowledgement of all messages up to a tag would
@@ -341,7 +340,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         channel.Connection.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextGetTag(queue, receipt, needsNoAck)));
         if (needsNoAck)
         {
-            channel.Settlements.Add(queue, channel.HasEnded ? SettleOutcome.Release : SettleOutcome.Accept, receipt);
+            channel.Settlements.Add(queue, channel.HasEnded ? SettleOutcome.Close : SettleOutcome.Accept, receipt);
         }
     }
 
@@ -350,7 +349,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isShared: false);
         if (channel.HasEnded && !needsNoAck)
         {
-            channel.Settlements.Add(queue, SettleOutcome.Release, receipt);
+            channel.Settlements.Add(queue, SettleOutcome.Close, receipt);
             channel.Settlements.Send();
         }
 
@@ -365,7 +364,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
             throw new AmqpException(ReplyCode.NotImplemented, "requeue=false");
         }
 
-        channel.ReturnAll();
+        channel.ReturnAll(SettleOutcome.Nack);
         if (method == AmqpMethod.BasicRecover)
         {
             channel.Reply(AmqpMethod.BasicRecoverOk);

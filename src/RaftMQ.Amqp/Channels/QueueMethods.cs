@@ -5,7 +5,6 @@ using RaftMQ.Amqp.Wire;
 using RaftMQ.Broker;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Amqp.Channels;
 
@@ -98,8 +97,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
-            // A change request without changes checks who owns the queue. It also counts as a use, which delays the expiry.
-            await Connection.ExecuteAsync(Session.ChangeQueueAsync(name, new SettingChanges()), $"queue '{name}'");
+            await Connection.ExecuteAsync(Session.TouchQueueAsync(name), $"queue '{name}'");
         }
 
         return queue;

@@ -384,7 +384,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
         if (_listed is not null)
         {
-            await Session.EndAsync(isLost);
+            await Session.EndAsync();
         }
 
         if (_frames.LastMethod == AmqpMethod.ConnectionClose)

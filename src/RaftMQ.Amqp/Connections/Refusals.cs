@@ -69,9 +69,7 @@ internal static class Refusals
         Refusal.NoSuchQueue or Refusal.NoSuchExchange or Refusal.NoSuchConsumer => new(ReplyCode.NotFound, $"no {what}"),
         Refusal.NoSuchVirtualHost => new(ReplyCode.NotAllowed, $"no vhost for {what}"),
         Refusal.Locked => new(ReplyCode.ResourceLocked, $"cannot obtain exclusive access to locked {what}"),
-        Refusal.SettingsDiffer => new(
-            ReplyCode.PreconditionFailed,
-            $"inequivalent arg {ArgumentOf(problem)}for {what}; raftmq queue set changes settings"),
+        Refusal.SettingsDiffer => new(ReplyCode.PreconditionFailed, $"inequivalent arg for {what}"),
         Refusal.SingleActiveConsumer => new(
             ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
         Refusal.IsStream => new(ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, a stream; use basic.consume"),
@@ -91,12 +89,5 @@ internal static class Refusals
             ReplyCode.PreconditionFailed,
             $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
         _ => new(ReplyCode.PreconditionFailed, $"{what}: {problem.Text}"),
-    };
-
-    private static string ArgumentOf(Problem problem) => problem.DifferingSetting switch
-    {
-        null or (QueueSetting.None, _) => "",
-        (QueueSetting.DeadLetters, _) => "for dead letters ",
-        var (setting, value) => $"'{SettingText.NameOf(setting)}' (it is {SettingText.ValueOf(setting, value)}) ",
     };
 }

@@ -1,6 +1,6 @@
 using RaftMQ.Broker;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
+using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Wire;
 
@@ -24,17 +24,15 @@ internal static class PropertyBytes
             : properties;
 
     /// <summary>The properties of a message as its consumer receives them. Invalid properties stay unchanged.</summary>
-    public static ReadOnlyMemory<byte> Delivered(
-        ReadOnlyMemory<byte> properties, Origin? origin, int failures, long? streamOffset = null)
+    public static ReadOnlyMemory<byte> Delivered(ReadOnlyMemory<byte> properties, in Delivery delivery)
     {
-        bool mayChange = streamOffset is not null || DeliveryHeaders.MayChange(origin, failures);
-        if (!mayChange || !MessageProperties.TryRead(properties, out MessageProperties read))
+        if (!DeliveryHeaders.MayChange(delivery) || !MessageProperties.TryRead(properties, out MessageProperties read))
         {
             return properties;
         }
 
-        properties = origin is { Deaths.Count: > 0 } ? With(properties, Expiration, []) : properties;
-        return With(properties, Headers, DeliveryHeaders.Of(read, origin, failures, streamOffset).Encoded.Span);
+        properties = delivery.Origin is { Deaths.Count: > 0 } ? With(properties, Expiration, []) : properties;
+        return With(properties, Headers, DeliveryHeaders.Of(read, delivery).Encoded.Span);
     }
 
     /// <param name="properties">Valid properties; empty for none.</param>

@@ -25,6 +25,9 @@ public sealed record AccessOptions
     /// <summary>The virtual host that is created if the cluster has never had a user; null for the default one.</summary>
     public string? FirstVirtualHost { get; init; }
 
+    /// <summary>The default queue type of the virtual hosts that have none of their own.</summary>
+    public Queues.QueueType DefaultQueueType { get; init; }
+
     /// <summary>The stored users that may log in only from this machine.</summary>
     public IReadOnlyList<string> LoopbackUsers { get; init; } = [];
 

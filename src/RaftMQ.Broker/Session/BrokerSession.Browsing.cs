@@ -120,7 +120,7 @@ public sealed partial class BrokerSession
             return Array.ConvertAll(found, stored => new Delivery(stored.Holder, info.Id, stored.Position, stored.Message)
             {
                 Origin = engine.OriginOf(queue, stored),
-                IsOfStream = info.Settings.IsStream,
+                QueueType = info.Settings.Type,
             });
         }
     }

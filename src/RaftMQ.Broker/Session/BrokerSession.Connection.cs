@@ -97,8 +97,7 @@ public sealed partial class BrokerSession
     /// <summary>
     /// Requeues the unsettled messages and deletes the exclusive queues, in one request. Retries in the background.
     /// </summary>
-    /// <param name="isLost">Whether the client disconnected without closing. Its deliveries then count as failed.</param>
-    public Task EndAsync(bool isLost) => ExecuteWithRetryAsync(new EndSession(Id, isLost));
+    public Task EndAsync() => ExecuteWithRetryAsync(new EndSession(Id));
 
     /// <summary>
     /// Stops the periodic check of the login, and frees the ids of the session and its consumers. Call this only once, as the

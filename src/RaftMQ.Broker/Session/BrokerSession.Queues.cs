@@ -18,13 +18,44 @@ public sealed partial class BrokerSession
     private const int LockedMs = 2_000;
     private const int LockedRetryMs = 50;
 
-    /// <summary>Creates a queue, or confirms that it exists with an equivalent declaration.</summary>
-    /// <param name="mustBeNew">Whether to refuse the request if the queue exists, whatever its settings.</param>
+    /// <summary>Creates a queue with the presets, or confirms that it exists with this type and these values.</summary>
+    /// <param name="type">Null accepts an existing classic or quorum queue, and gives a new queue the default type.</param>
     /// <returns>Whether the queue is new.</returns>
-    public async Task<bool> DeclareQueueAsync(
-        QueueName queue, QueueDeclaration declaration, bool mustBeNew = false, string? key = null) =>
-        (await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = mustBeNew }, $"{queue}", key))
-            .Reply.Declared.IsNew;
+    public async Task<bool> CreateQueueAsync(QueueName queue, QueueType? type, SettingChanges overrides, string? key = null)
+    {
+        (QueueDeclaration declaration, SettingLayers layers) = await ReadAsync(state =>
+        {
+            QueueType? current = state.FindQueue(queue) is { Settings.IsStream: false } found ? found.Settings.Type : null;
+            var wanted = QueueDeclaration.WithPresets(
+                type ?? current ?? DefaultQueueTypeOf(state.VirtualHosts().Find(queue.VirtualHost) ?? default));
+            return (wanted, state.LayersOf(queue, wanted));
+        });
+        if (declaration.Type == layers.Declaration.Type)
+        {
+            RequireEffect(layers, overrides);
+        }
+
+        var declare = new DeclareQueue(queue, declaration) { Overrides = overrides };
+        return (await ExecuteAsync(declare, Explained, key)).Reply.Declared.IsNew;
+
+        Problem? Explained(in OperationResult result) =>
+            result.Reply.Refusal == Refusal.SettingsDiffer && declaration.Type != layers.Declaration.Type
+                ? Outcomes.OtherType($"{queue}", layers.Declaration.Type)
+                : Usual($"{queue}")(result);
+    }
+
+    /// <summary>Creates a queue with the presets, which must be new and cannot be a stream.</summary>
+    public async Task CreateTopicAsync(QueueName queue, string? key)
+    {
+        QueueType type = DefaultQueueTypeOf(await RefreshedVirtualHostAsync());
+        var declaration = QueueDeclaration.WithPresets(type == QueueType.Stream ? QueueType.Classic : type);
+        await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = true }, $"{queue}", key);
+    }
+
+    /// <summary>Creates a queue of a definitions file with its overrides. An existing queue gets only the overrides.</summary>
+    public async Task ImportQueueAsync(QueueName queue, SettingLayers layers, bool isNew) =>
+        await (isNew ? ExecuteAsync(new DeclareQueue(queue, layers.Declaration) { Overrides = layers.Overrides }, $"{queue}")
+            : ExecuteAsync(new ChangeQueue(queue, layers.Overrides), $"{queue}"));
 
     /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
     /// <param name="host">The virtual host. Its default queue type applies if the arguments name no type.</param>
@@ -38,7 +69,7 @@ public sealed partial class BrokerSession
         var queue = new QueueName(name.Bytes, host.Id);
         uint owner = exclusive ? Id : 0;
         QueueDeclaration declaration =
-            QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), host.DefaultQueueType, out string? fault);
+            QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), DefaultQueueTypeOf(host), out string? fault);
         var declare = new DeclareQueue(queue, declaration, owner)
         {
             OwningUser = owner == 0 ? 0 : UserTag,
@@ -47,7 +78,7 @@ public sealed partial class BrokerSession
         if (isServerNamed && declaration.Type != QueueType.Classic)
         {
             throw QueueArguments.Refused(
-                $"cannot declare a server-named {QueueArguments.NameOf(declaration.Type)} queue", "give it a name");
+                $"cannot declare a server-named {QueueDeclaration.NameOf(declaration.Type)} queue", "give it a name");
         }
 
         try
@@ -67,12 +98,23 @@ public sealed partial class BrokerSession
             : Usual($"{name}")(result);
     }
 
-    /// <summary>
-    /// Changes settings of a queue. A request without changes only checks that no other connection owns the queue, and counts as
-    /// a use of the queue.
-    /// </summary>
-    public async Task ChangeQueueAsync(QueueName queue, SettingChanges changes, string? key = null) =>
-        await ExecuteAsync(new ChangeQueue(queue, changes, Id), $"{queue}", key);
+    /// <summary>Checks that no other connection owns a queue, and counts as a use of the queue.</summary>
+    public async Task TouchQueueAsync(QueueName queue) =>
+        await ExecuteAsync(new ChangeQueue(queue, new SettingChanges(), Id), $"{queue}");
+
+    /// <summary>Sets overrides of a queue, unless one of them cannot act.</summary>
+    /// <returns>The effective settings. They differ from the overrides only where an operator policy caps a limit.</returns>
+    public async Task<QueueSettings> OverrideAsync(QueueName queue, SettingChanges overrides, string? key = null)
+    {
+        SettingLayers? layers = await ReadAsync(state => state.FindQueue(queue)?.Layers);
+        QueueSettings settings = layers is null ? overrides.ApplyTo(QueueSettings.Default) : RequireEffect(layers, overrides);
+        await ExecuteAsync(new ChangeQueue(queue, overrides, Id), $"{queue}", key);
+        return settings;
+    }
+
+    /// <summary>Removes overrides of a queue. A setting without an override stays as it is.</summary>
+    public async Task RemoveOverridesAsync(QueueName queue, QueueSetting[] settings, string? key = null) =>
+        await ExecuteAsync(new ChangeQueue(queue, new SettingChanges(), Id) { Removed = settings }, $"{queue}", key);
 
     /// <summary>Deletes a queue with its messages, and cancels its consumers.</summary>
     /// <returns>The number of deleted messages.</returns>
@@ -115,36 +157,18 @@ public sealed partial class BrokerSession
         });
 
     /// <summary>The settings and counts of a queue; null if the queue does not exist.</summary>
-    public async Task<QueueInfo?> FindQueueAsync(QueueName queue) => (await FindQueueWithPoliciesAsync(queue))?.Queue;
+    public async Task<QueueInfo?> FindQueueAsync(QueueName queue) => (await FindQueueWithStatisticsAsync(queue))?.Queue;
 
-    /// <summary>A queue and the policies that apply to it; null if the queue does not exist.</summary>
-    public async Task<QueueWithPolicies?> FindQueueWithPoliciesAsync(QueueName queue)
+    /// <summary>A queue and its statistics; null if the queue does not exist.</summary>
+    public async Task<QueueWithStatistics?> FindQueueWithStatisticsAsync(QueueName queue)
     {
         await RequireVisibleAsync(queue.VirtualHost);
-        return await ReadAsync(state => state.FindQueue(queue) is { } found ? WithPolicies(state, found) : null);
+        return await ReadAsync(state => state.FindQueue(queue) is { } found ? WithStatistics(state, found) : null);
     }
 
     /// <summary>All queues of a virtual host; null means all virtual hosts that the client may see.</summary>
-    public async Task<QueueWithPolicies[]> ListQueuesAsync(uint? virtualHost)
-    {
-        Policy[] policies = [];
-        (QueueInfo Info, QueueStatistics Statistics)[] queues = await ListAsync(
-            virtualHost,
-            state =>
-            {
-                policies = [.. state.Policies()];
-                return state.Queues().Select(queue => (Info: queue, state.StatisticsOf(queue.Id)!.Value));
-            },
-            queue => queue.Info.Name.VirtualHost);
-
-        // Join queues and policies on this thread, so that the replica's thread only copies.
-        var byName = policies.ToDictionary(policy => (policy.VirtualHost, (Utf8Text?)policy.Name, policy.IsOperator));
-        return Array.ConvertAll(queues, queue => new QueueWithPolicies(
-            queue.Info,
-            byName.GetValueOrDefault((queue.Info.Name.VirtualHost, queue.Info.Policy, false)),
-            byName.GetValueOrDefault((queue.Info.Name.VirtualHost, queue.Info.OperatorPolicy, true)),
-            queue.Statistics));
-    }
+    public Task<QueueWithStatistics[]> ListQueuesAsync(uint? virtualHost) => ListAsync(
+        virtualHost, state => state.Queues().Select(queue => WithStatistics(state, queue)), each => each.Queue.Name.VirtualHost);
 
     /// <summary>The names of the queues of a virtual host, the oldest queue first.</summary>
     public Task<QueueName[]> ListQueueNamesAsync(uint virtualHost) =>
@@ -177,11 +201,17 @@ public sealed partial class BrokerSession
         return page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
     }
 
-    private static QueueWithPolicies WithPolicies(QueueEngine state, QueueInfo queue) => new(
-        queue,
-        queue.Policy is { } name ? state.FindPolicy(queue.Name.VirtualHost, name) : null,
-        queue.OperatorPolicy is { } other ? state.FindPolicy(queue.Name.VirtualHost, other, isOperator: true) : null,
-        state.StatisticsOf(queue.Id)!.Value);
+    /// <summary>Refuses new overrides that cannot act, and returns the effective settings with them.</summary>
+    private static QueueSettings RequireEffect(SettingLayers layers, SettingChanges overrides)
+    {
+        var effective = new EffectiveSettings(layers.With(overrides));
+        return effective.FirstIdleOf(overrides) is { } row
+            ? throw new ProblemException(Outcomes.IdleSetting(row, layers.Declaration.Type))
+            : effective.Values;
+    }
+
+    private static QueueWithStatistics WithStatistics(QueueEngine state, QueueInfo queue) =>
+        new(queue, state.StatisticsOf(queue.Id)!.Value);
 
     private async ValueTask<OperationResult> DeclareWithRetryAsync(DeclareQueue declare, Explain explain)
     {
@@ -248,8 +278,8 @@ public sealed partial class BrokerSession
 /// deleted messages, as in RabbitMQ.</param>
 public readonly record struct DeleteQueueOptions(bool IfEmpty = false, bool IfUnused = false, bool IgnoresDelivered = false);
 
-/// <summary>A queue with the policy and the operator policy that apply to it, if any, and with its statistics.</summary>
-public sealed record QueueWithPolicies(QueueInfo Queue, Policy? Policy, Policy? OperatorPolicy, QueueStatistics Statistics);
+/// <summary>A queue with the figures that only this node counts.</summary>
+public sealed record QueueWithStatistics(QueueInfo Queue, QueueStatistics Statistics);
 
 /// <summary>A consumer, and the id of the node that its client is connected to.</summary>
 public readonly record struct ListedConsumer(ConsumerInfo Consumer, uint Node)

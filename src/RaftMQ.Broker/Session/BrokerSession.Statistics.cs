@@ -42,13 +42,6 @@ public sealed partial class BrokerSession
             condition.WaitsForConsumers ? (await ListNamedConsumersAsync(queue, FewConsumers)).Items : []));
     }
 
-    /// <inheritdoc cref="QueueEngine.SettingsOfPolicies"/>
-    public async Task<QueueSetting[]> ListSettingsOfPoliciesAsync(QueueName queue)
-    {
-        await RequireVisibleAsync(queue.VirtualHost);
-        return await ReadAsync(state => state.SettingsOfPolicies(queue));
-    }
-
     /// <summary>Says what the queues of one page are doing, without asking other nodes. Leaves out deleted queues.</summary>
     public async Task<IEnumerable<(QueueInfo Queue, QueueDiagnosis Diagnosis)>> DiagnoseAsync(IEnumerable<QueueName> queues)
     {

@@ -21,6 +21,9 @@ public sealed partial class BrokerSession
         LastIndex = 0;
     }
 
+    /// <summary>The type of a new queue that names none: that of its virtual host, or else that of this node.</summary>
+    public QueueType DefaultQueueTypeOf(VirtualHostInfo host) => host.DefaultQueueType ?? _broker.Options.DefaultQueueType;
+
     /// <summary>The virtual host with a name; null if there is none. Every user may resolve a name.</summary>
     public async Task<VirtualHostInfo?> FindVirtualHostAsync(string name)
     {
@@ -41,8 +44,7 @@ public sealed partial class BrokerSession
         isForResponse);
 
     /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
-    /// <param name="defaultQueueType">The default queue type of the virtual host. Classic or quorum is also applied to an
-    /// existing virtual host. Null keeps the current type.</param>
+    /// <param name="defaultQueueType">The new default queue type, also of an existing virtual host. Null keeps it.</param>
     /// <returns>Whether the virtual host is new.</returns>
     public Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null) =>
         SetVirtualHostAsync(name, new VirtualHostChanges(defaultQueueType), key);
@@ -55,7 +57,7 @@ public sealed partial class BrokerSession
     {
         var create = new CreateVirtualHost(Utf8Text.Of(name))
         {
-            DefaultQueueType = changes.DefaultQueueType ?? QueueType.Native,
+            DefaultQueueType = changes.DefaultQueueType,
             Description = changes.Description,
             Tags = changes.Tags,
         };
@@ -175,7 +177,6 @@ public sealed partial class BrokerSession
 }
 
 /// <summary>Changes of a virtual host. A null member keeps its value.</summary>
-/// <param name="DefaultQueueType">Classic or quorum.</param>
 /// <param name="Description">See <see cref="VirtualHostInfo.Description"/>.</param>
 /// <param name="Tags">See <see cref="VirtualHostInfo.Tags"/>.</param>
 public sealed record VirtualHostChanges(QueueType? DefaultQueueType = null, string? Description = null, string? Tags = null);

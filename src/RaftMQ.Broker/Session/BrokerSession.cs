@@ -126,7 +126,6 @@ public sealed partial class BrokerSession
         return explain(result) is not { } problem ? null : problem with
         {
             Refusal = result.Reply.Refusal,
-            DifferingSetting = result.Reply.Refusal == Refusal.SettingsDiffer ? (result.Reply.Setting, result.Reply.Limit) : null,
             LeaderAddress = result is { Outcome: RequestOutcome.NotLeader, Leader: { } leader }
                 ? Node.Status.Membership?.Find(leader)?.ClientAddress
                 : null,

@@ -12,7 +12,7 @@ public readonly record struct NewMessage(MessageContent Content)
     public uint VirtualHost { get; init; }
 
     /// <summary>Higher priorities are delivered first. A queue caps the priority at its own maximum.</summary>
-    public byte Priority { get; init; }
+    public byte? Priority { get; init; }
 
     /// <summary>How long the message may wait once it is ready, in milliseconds; null if the message sets no limit.</summary>
     public long? TimeToLiveMs { get; init; }
@@ -35,6 +35,9 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <summary>Whether the other queues get the message if one queue is full. Not allowed in a transaction.</summary>
     public bool MayBePartial { get; init; }
 
+    /// <inheritdoc cref="Publish.IsStrict"/>
+    public bool IsStrict { get; init; }
+
     /// <summary>Whether the headers CC and BCC are routing keys, too.</summary>
     public bool HasMoreKeys { get; init; }
 
@@ -48,6 +51,7 @@ public readonly record struct NewMessage(MessageContent Content)
         Id = Id,
         MustRoute = MustRoute,
         MayBePartial = MayBePartial,
+        IsStrict = IsStrict,
         HasMoreKeys = HasMoreKeys,
     };
 }

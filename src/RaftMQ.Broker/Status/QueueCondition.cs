@@ -39,9 +39,10 @@ internal sealed record QueueCondition(
     private string WhyEndless => Info.Settings switch
     {
         { MaxFailures: 0 } => "; the queue has no failure limit (max-failures)",
-        { CountedFailures: not FailureCounting.AllReturns } when Heads.Any(head => IsRepeated(head) && head.Message.Failures == 0)
-            => "; a requeue is delayed and counts as a failure only with the setting counted-failures all-returns",
-        _ => "",
+        _ when !Heads.Any(head => IsRepeated(head) && head.Message.Failures == 0) => "",
+        { CountedFailures: FailureCounting.AllButNacks } =>
+            "; basic.nack counts as a failure only with counted-failures all-returns",
+        _ => "; the outcome release counts no failure, so use fail",
     };
 
     private string Who => Counts.Consumers == 1 ? "the only consumer"
@@ -69,6 +70,9 @@ internal sealed record QueueCondition(
         Refused = Statistics.Refused,
         OldestAgeMs = OldestAgeMs,
         Lengths = Reading.Trend.OutlineOf(Figure.Messages, OutlinePoints),
+        IdleArguments = new EffectiveSettings(Info.Layers).Idle
+            .Concat(Statistics.HasIgnoredOptions ? ["the delay, priority or time to live of a message"] : [])
+            .ToArray() is [_, ..] idle ? idle : null,
     };
 
     private static string Messages(long count) => Plural.Of(count, "message");

@@ -32,9 +32,9 @@ public static partial class QueueProblems
             Bindings(facts),
             DeadLetters(facts, info),
             Full(facts.Argument, info),
-            Policy(facts),
         ];
-        return findings.Prepend(info.Diagnosis?.Text).Append(IdleArguments(info)).OfType<string>().Distinct();
+        return findings.Prepend(info.Diagnosis?.Text).Concat(Layers(facts.Argument, info)).Append(IdleArguments(info))
+            .OfType<string>().Distinct();
     }
 
     /// <summary>Where the settings send dead letters: to a queue, to an exchange, or nowhere.</summary>
@@ -50,7 +50,6 @@ public static partial class QueueProblems
         .. (info.Offsets ?? []).OrderByDescending(reader => reader.Lag).Take(MaxReaders).Select(reader => Reader(reader, info)),
         info.Offsets?.Count > MaxReaders ? $"to see all readers: raftmq queue offsets list {facts.Argument}" : null,
         Bindings(facts),
-        Policy(facts),
     ];
 
     private static string Retention(string queue, QueueResponse info)
@@ -80,7 +79,7 @@ public static partial class QueueProblems
         bool isSingle = SettingOf(info, "singleActiveConsumer") == "true";
         string why = info switch
         {
-            { Consumers: 0 } when isSingle =>
+            { Consumers: 0, Type: not "classic" } when isSingle =>
                 ", and no subscribed consumer; only an AMQP consumer gets them (single-active-consumer); subscribe one, or "
                 + $"allow other clients: raftmq queue set {queue} --single-active-consumer false",
             { Consumers: 0 } => $", and no subscribed consumer; to get one: raftmq receive {queue}",
@@ -122,8 +121,6 @@ public static partial class QueueProblems
         (not null, _) => "the queue for dead letters was missing or full, or they would have gone round in a cycle",
         (_, not null) => "the exchange for dead letters was missing, had no route for them, led to a full queue or to more "
             + "than 16 queues, or they would have gone round in a cycle",
-        _ when SettingOf(info, "overflow") == "dead-letter-oldest" =>
-            "they have failed too often, were rejected or no longer fitted, and there is no target for dead letters",
         _ => "they have failed too often or were rejected",
     };
 
@@ -171,13 +168,20 @@ public static partial class QueueProblems
 
     private static string? IdleArguments(QueueResponse info) =>
         info.Diagnosis?.IdleArguments is not { } names ? null
-        : $"these arguments have no effect: {string.Join(", ", names)}; they are mistyped, or only tune RabbitMQ";
+        : $"these have no effect here: {string.Join(", ", names)}";
 
-    private static string? Policy(QueueFacts facts) =>
-        facts.Policy is not { } policy ? null
-        : $"the policy {policy.Policy} changes these settings: "
-            + string.Join(", ", policy.Settings
-                .Select(setting => $"{JsonNamingPolicy.KebabCaseLower.ConvertName(setting.Key)} {setting.Value}"));
+    /// <summary>Names the values that the queue has got after its declaration.</summary>
+    private static IEnumerable<string> Layers(string queue, QueueResponse info) =>
+        from layer in ((string Origin, string Who)[])
+        [
+            ("policy", $"the policy {info.Policy} sets"),
+            ("override", $"overrides, which raftmq queue unset {queue} removes, set"),
+            ("operator-policy", $"the operator policy {info.OperatorPolicy} sets"),
+        ]
+        let values = (info.Diagnosis?.Origins ?? new Dictionary<string, string>()).Where(each => each.Value == layer.Origin)
+            .Select(each => $"{JsonNamingPolicy.KebabCaseLower.ConvertName(each.Key)} {SettingOf(info, each.Key) ?? "none"}")
+        where values.Any()
+        select $"{layer.Who}: {string.Join(", ", values)}";
 
     private static bool RefusesWhenFull(QueueResponse info) => SettingOf(info, "overflow") is null or "reject";
 
@@ -214,9 +218,6 @@ public sealed record QueueFacts(string Queue)
 
     /// <summary>The first messages that block their groups.</summary>
     public IReadOnlyList<PeekedMessageResponse> Blocking { get; init; } = [];
-
-    /// <summary>The policy that applies, if any.</summary>
-    public PolicyResponse? Policy { get; init; }
 
     /// <summary>The queue for dead letters, if the settings name a queue that exists.</summary>
     public QueueResponse? DeadLetterQueue { get; init; }

@@ -14,15 +14,9 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     private static readonly string[] _ruleLists =
         ["policies", "raftmq_policies", "parameters", "permissions", "topic_permissions"];
     private static readonly string[] _ruleFields =
-    [
-        "pattern", "apply-to", "priority", "definition", "value", "raftmq_native", "raftmq_definition", "configure", "write",
-        "read",
-    ];
+        ["pattern", "apply-to", "priority", "definition", "value", "raftmq_definition", "configure", "write", "read"];
 
     private readonly HashSet<string> _copied = [];
-    private readonly HashSet<(string, string)> _native = [];
-
-    public bool IsNative(ListedQueue queue) => _native.Contains(queue.Key);
 
     /// <summary>Exports, selects and imports. If the report is not accepted, nothing has changed.</summary>
     /// <exception cref="CommandFailedException">A request has failed.</exception>
@@ -91,8 +85,6 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         }
 
         KeepQueues(document, (_, name) => options.Includes(name));
-        _native.UnionWith(Items(document, "queues").Where(queue => queue.ContainsKey("raftmq_native"))
-            .Select(queue => ($"{queue["vhost"]}", $"{queue["name"]}")));
     }
 
     /// <summary>

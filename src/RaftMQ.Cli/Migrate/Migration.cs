@@ -116,7 +116,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         foreach (ListedQueue queue in queues.Where(queue => queue.CanMove && !_moves.ContainsKey(queue.Key)))
         {
-            _moves[queue.Key] = new(_context, queue, options.TargetHost ?? queue.VirtualHost, _definitions.IsNative(queue));
+            _moves[queue.Key] = new(_context, queue, options.TargetHost ?? queue.VirtualHost);
         }
 
         _current = [.. _moves.Values];

@@ -11,8 +11,7 @@ internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, lon
 
 /// <summary>Moves the messages of one queue. It acknowledges a message only after the target has confirmed it.</summary>
 /// <param name="targetHost">The virtual host at the target.</param>
-/// <param name="isNative">Whether the queue is one of <c>/v1</c>, whose limit of bytes counts more than the bodies.</param>
-internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost, bool isNative)
+internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost)
 {
     /// <summary>With fewer messages, a consumer saves no time.</summary>
     private const int MinMessagesToSubscribe = 20;
@@ -173,7 +172,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             return false;
         }
 
-        if ((bool?)settings["stream"] == true)
+        if ($"{state["type"]}" == "stream")
         {
             _failure = "its queue at the target is a stream, whose consumers would skip the messages; delete that stream";
             return false;
@@ -297,8 +296,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, TakenMessage message)
     {
         source.PutBack(message);
-        long bytes = message.Body.Length
-            + (isNative ? ((IAmqpWriteable)message.Properties).GetRequiredBufferSize() + Space.NameBytes(message, queue) : 0);
+        long bytes = message.Body.Length;
         if (_space.Messages == 0 || bytes > _space.Bytes)
         {
             _failure = Full();
@@ -424,10 +422,5 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private readonly record struct Space(long Messages, long Bytes)
     {
         public bool IsUnlimited => Math.Min(Messages, Bytes) > long.MaxValue / 2;
-
-        /// <summary>At least the bytes that a native queue counts for the exchange, the routing key and their lengths.</summary>
-        public static int NameBytes(TakenMessage message, ListedQueue queue) => 5 + Encoding.UTF8.GetByteCount(
-            message.RoutingKey == queue.Name && message is { Exchange: "", Properties.Headers: null } ? queue.Name
-                : TargetQueue.ExchangePrefix + queue.Name + message.RoutingKey);
     }
 }

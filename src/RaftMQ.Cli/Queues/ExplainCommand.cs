@@ -55,7 +55,6 @@ internal static class ExplainCommand
             FirstReturn = info.Held == 0 ? null : await FirstDeadlineAsync(call, queue, "held"),
             FirstReady = info.Delayed == 0 ? null : await FirstDeadlineAsync(call, queue, "delayed"),
             Blocking = info.Blocked == 0 ? [] : await PeekAsync(call, queue, "blocking", MaxGroups),
-            Policy = info.Policy is { } policy ? Found(await call.Api.GetPolicyAsync(policy, call.Cancellation)) : null,
             DeadLetterQueue = deadLetters is null ? null : Found(await call.Api.GetQueueAsync(deadLetters, call.Cancellation)),
             HasDeadLetterExchange = exchange is not null
                 && Found(await call.Api.GetExchangeAsync(exchange, call.Cancellation)) is not null,

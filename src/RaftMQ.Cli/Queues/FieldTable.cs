@@ -10,7 +10,16 @@ namespace RaftMQ.Cli.Queues;
 /// </summary>
 internal static class FieldTable
 {
-    /// <summary>The settings of a new queue.</summary>
+    public const string QueueTypes = "classic|quorum|stream";
+
+    /// <summary>The type of a new queue.</summary>
+    public static Field[] QueueType() =>
+    [
+        Field.Text("type", "The type, which never changes. The default is that of the virtual host.", QueueTypes),
+        Field.Flag("stream", "Short for --type stream: messages stay after they are read."),
+    ];
+
+    /// <summary>The settings of a queue.</summary>
     public static Field[] QueueSettings() =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
@@ -25,9 +34,6 @@ internal static class FieldTable
             "deadLetterRoutingKey", "Their routing key; name the exchange, too. Without it, they keep their own.", "KEY",
             mayBeNone: true),
     ];
-
-    /// <summary>The settings that a policy or a later change may have.</summary>
-    public static Field[] ChangeableQueueSettings() => [.. QueueSettings().Where(field => field.Name != "stream")];
 
     /// <summary>The settings of an exchange.</summary>
     public static Field[] ExchangeSettings() =>

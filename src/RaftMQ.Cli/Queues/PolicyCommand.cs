@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftMQ.Cli.Terminal;
 using RaftMQ.Client;
+using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Queues;
 
@@ -10,7 +11,7 @@ internal static class PolicyCommand
 {
     public static Command Build() => new CommandWithExample(
         "policy", "Set, list and delete policies, which change the settings of many queues.",
-        "raftmq policy set limits --pattern 'orders.*' --max-messages 100000")
+        "raftmq policy set limits --pattern '^orders' --max-messages 100000")
     {
         Set(), List(), Delete(),
     };
@@ -22,13 +23,14 @@ internal static class PolicyCommand
         Argument<string> policy = Policy();
         Field[] match =
         [
-            Field.Text("pattern", "Names of the queues, with * for any text.", "PATTERN"),
+            Field.Text("pattern", "A regular expression for the names. Without ^ and $, it matches a part of a name.", "PATTERN"),
+            Field.Text("applyTo", "The queue types that it is for.", "queues|classic_queues|quorum_queues|streams"),
             Field.Number("priority", "If several policies match a queue, the highest priority wins."),
         ];
-        Field[] settings = FieldTable.ChangeableQueueSettings();
+        Field[] settings = FieldTable.QueueSettings();
         match[0].Option.Required = true;
         var command = new CommandWithExample(
-            "set", "Create or replace a policy.", "raftmq policy set limits --pattern 'orders.*' --max-messages 100000")
+            "set", "Create or replace a policy.", "raftmq policy set limits --pattern '^orders' --max-messages 100000")
         {
             policy,
         };
@@ -38,7 +40,8 @@ internal static class PolicyCommand
         {
             JsonObject request = match.Read(call.Arguments);
             request["settings"] = settings.Read(call.Arguments);
-            call.Print(await call.Api.SetPolicyAsync(call.Get(policy), request, call.Cancellation), "set");
+            ApiReply<SetPolicyResponse> reply = await call.Api.SetPolicyAsync(call.Get(policy), request, call.Cancellation);
+            call.Print(reply, $"set, for the queue types {string.Join(", ", reply.Value.QueueTypes)}");
         });
     }
 
@@ -46,7 +49,8 @@ internal static class PolicyCommand
         new CommandWithExample("list", "List the policies.", "raftmq policy list").Runs(async call =>
         {
             ApiReply reply = await call.Api.ListPoliciesAsync(call.Cancellation);
-            call.Print(reply, Rows.Of(reply, "policies", "policy", "pattern", "priority", "settings"), "no policies");
+            Table table = Rows.Of(reply, "policies", "policy", "pattern", "applyTo", "priority", "definition");
+            call.Print(reply, table, "no policies");
         });
 
     private static Command Delete()

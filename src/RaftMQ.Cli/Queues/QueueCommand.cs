@@ -18,6 +18,7 @@ internal static class QueueCommand
         List(),
         Show(),
         Set(),
+        Unset(),
         Purge(),
         Delete(),
         Redrive(),
@@ -31,7 +32,7 @@ internal static class QueueCommand
     private static Command Create()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = FieldTable.QueueSettings();
+        Field[] settings = [.. FieldTable.QueueType(), .. FieldTable.QueueSettings()];
         var command = new CommandWithExample(
             "create", "Create a queue. If it exists with the same settings, nothing changes.",
             "raftmq queue create jobs --max-failures 5 --dead-letter-queue failed") { queue };
@@ -56,7 +57,7 @@ internal static class QueueCommand
             ApiReply<QueueListResponse> reply = await call.Api.ListQueuesAsync(call.Get(search), call.Cancellation);
             string[] more = reply.Value.Queues.Any(queue => queue.NextOffset >= 0) ? ["blocked", "firstOffset", "nextOffset"]
                 : reply.Value.Queues.Any(queue => queue.Blocked > 0) ? ["blocked"] : [];
-            Table table = Rows.Of(reply, "queues", ["queue", "ready", "held", "delayed", "parked", "consumers", .. more]);
+            Table table = Rows.Of(reply, "queues", ["queue", "type", "ready", "held", "delayed", "parked", "consumers", .. more]);
             call.Print(reply, table, "no queues");
         });
     }
@@ -73,9 +74,11 @@ internal static class QueueCommand
             ApiReply<QueueResponse> reply = await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation);
 
             // The other settings have no effect on a stream.
-            IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : FieldTable.ChangeableQueueSettings()
-                .Select(field => field.Name).Except(SettingTable.Rows.Where(row => row.IsOfStreams).Select(row => row.Name));
-            Table table = Rows.Without(reply, ["offsets", .. hidden]);
+            IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : FieldTable.QueueSettings()
+                .Select(field => field.Name)
+                .Except(SettingTable.Rows.Where(row => row.IsOf(QueueType.Stream)).Select(row => row.Name));
+            Table table = Rows.Without(reply, ["offsets", "overrides", .. hidden]);
+            table.Add("overrides", string.Join(", ", reply.Value.Overrides?.Keys.Select(Field.TitleOf) ?? [Field.None]));
             foreach (OffsetResponse reader in reply.Value.Offsets ?? [])
             {
                 table.Add($"reader {reader.Reader}", $"offset {reader.Offset}, lag {reader.Lag}");
@@ -101,9 +104,10 @@ internal static class QueueCommand
     private static Command Set()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = FieldTable.ChangeableQueueSettings();
+        Field[] settings = FieldTable.QueueSettings();
         var command = new CommandWithExample(
-            "set", "Change settings of a queue. The others stay as they are.", "raftmq queue set jobs --max-messages 100000")
+            "set", "Override settings of a queue. Its declaration stays as it is, so programs can go on declaring it.",
+            "raftmq queue set jobs --max-messages 100000")
         {
             queue,
         };
@@ -117,7 +121,28 @@ internal static class QueueCommand
                     ExitCode.Configuration, "no setting is given, for example --max-failures 5; see `raftmq queue set --help`");
             }
 
-            call.Print(await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation), "changed");
+            ApiReply<ChangeQueueResponse> reply = await call.Api.ChangeQueueAsync(call.Get(queue), changes, call.Cancellation);
+            call.Print(reply, reply.Value.Capped is not { } capped ? "changed" : "stored, but an operator policy keeps "
+                + string.Join(", ", capped.Select(each => $"{Field.TitleOf(each.Key)} at {each.Value}")));
+        });
+    }
+
+    private static Command Unset()
+    {
+        Argument<string> queue = ApiCommand.Queue();
+        Dictionary<string, string> names =
+            FieldTable.QueueSettings().ToDictionary(field => Field.TitleOf(field.Name), field => field.Name);
+        var settings = new Argument<string[]>("SETTING") { Description = "The settings. The default is all overrides." };
+        var command = new CommandWithExample(
+            "unset", "Remove overrides, so that the declaration and the policy apply again.",
+            "raftmq queue unset jobs max-messages")
+        {
+            queue, settings,
+        };
+        return command.Runs(async call =>
+        {
+            string[] named = Array.ConvertAll(call.Get(settings), title => names.GetValueOrDefault(title, title));
+            call.Print(await call.Api.RemoveOverridesAsync(call.Get(queue), named, call.Cancellation), "unset");
         });
     }
 

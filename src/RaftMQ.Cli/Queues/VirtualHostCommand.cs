@@ -25,14 +25,21 @@ internal static class VirtualHostCommand
     private static Command Create()
     {
         Argument<string> host = Host();
-        var command = new CommandWithExample(
-            "create", "Create a virtual host. If it exists, nothing changes.", "raftmq vhost create test") { host };
+        var type = new Option<string>("--default-queue-type")
+        {
+            Description = "The type of the queues that are created without one. It also changes an existing virtual host.",
+            HelpName = FieldTable.QueueTypes,
+        };
+        var command = new CommandWithExample("create", "Create a virtual host, unless it exists.", "raftmq vhost create test")
+        {
+            host, type,
+        };
         return command.Runs(
             async call =>
             {
                 ApiReply<CreateVirtualHostResponse> reply =
-                    await call.Api.CreateVirtualHostAsync(call.Get(host), call.Cancellation);
-                call.Print(reply, reply.Value.Created ? "created" : "it exists");
+                    await call.Api.CreateVirtualHostAsync(call.Get(host), call.Cancellation, call.Get(type));
+                call.Print(reply, reply.Value.Created ? "created" : call.Get(type) is null ? "it exists" : "changed");
             },
             inVirtualHost: false);
     }
@@ -41,7 +48,7 @@ internal static class VirtualHostCommand
         async call =>
         {
             ApiReply reply = await call.Api.ListVirtualHostsAsync(call.Cancellation);
-            call.Print(reply, Rows.Of(reply, "vhosts", "vhost", "queues"), "");
+            call.Print(reply, Rows.Of(reply, "vhosts", "vhost", "queues", "defaultQueueType"), "");
         },
         inVirtualHost: false);
 

@@ -30,6 +30,16 @@ public sealed record QueueResponse(
     long Published, long Accepted, long Expired, long Dropped, long Moved,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Policy, QueueSettingValues Settings)
 {
+    /// <summary>The type, which never changes.</summary>
+    [AllowedValues("classic", "quorum", "stream")]
+    public string Type { get; init; } = "classic";
+
+    /// <summary>The operator policy that applies to the queue; missing for none.</summary>
+    public string? OperatorPolicy { get; init; }
+
+    /// <summary>The values that were set above the declaration and the policy; missing for none.</summary>
+    public QueueSettingValues? Overrides { get; init; }
+
     /// <summary>Messages that wait for other messages of their group.</summary>
     public long Blocked { get; init; }
 
@@ -74,10 +84,13 @@ public sealed record QueueDiagnosis(
     /// <summary>The number of messages, without delayed ones, at up to 31 times in the last hour. The oldest is first.</summary>
     public IReadOnlyList<long> Lengths { get; init; } = [];
 
-    /// <summary>"argument" or "policy" for each setting that is not left to its default. Missing in a list of queues.</summary>
+    /// <summary>
+    /// For each setting that is not left to its default: preset, argument, policy, override or operator-policy. Missing in a
+    /// list of queues.
+    /// </summary>
     public IReadOnlyDictionary<string, string>? Origins { get; init; }
 
-    /// <summary>The arguments that have no effect, such as mistyped ones. Missing if there are none, and in a list.</summary>
+    /// <summary>The arguments and settings that have no effect, such as mistyped ones. Missing if there are none.</summary>
     public IReadOnlyList<string>? IdleArguments { get; init; }
 }
 
@@ -91,8 +104,12 @@ public sealed record QueueListResponse(
 /// <param name="Created">False if the queue existed before.</param>
 public sealed record CreateQueueResponse(string Queue, bool Created);
 
-/// <summary>The settings of the queue are changed.</summary>
-public sealed record ChangeQueueResponse(string Queue);
+/// <summary>The queue is changed.</summary>
+public sealed record ChangeQueueResponse(string Queue)
+{
+    /// <summary>The effective values of the named settings that an operator policy keeps lower; missing for none.</summary>
+    public QueueSettingValues? Capped { get; init; }
+}
 
 /// <summary>The result of a deletion, a purge or a redrive.</summary>
 /// <param name="Messages">How many messages were removed or moved.</param>

@@ -54,7 +54,7 @@ internal static class CourseEndpoints
         HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, _) = await ReadAsync(context.Request, service, hasMessage: false);
-        await session.DeclareQueueAsync(topic, QueueDeclaration.Of(QueueSettings.Default), mustBeNew: true, key.Text);
+        await session.CreateTopicAsync(topic, key.Text);
         CourseResponse.Done(context.Response, StatusCodes.Status201Created);
     }
 
@@ -67,7 +67,7 @@ internal static class CourseEndpoints
         HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, byte[] payload) = await ReadAsync(context.Request, service, hasMessage: true);
-        var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true };
+        var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true, IsStrict = true };
         if (await session.PublishAsync([message], key.Text) is [{ Problem: { } problem }])
         {
             throw new ProblemException(problem);

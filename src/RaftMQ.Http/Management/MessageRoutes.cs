@@ -57,9 +57,9 @@ internal static class MessageRoutes
         string implied = fields.OptionalFlag("requeue") == false ? "ack_requeue_false" : "ack_requeue_true";
         SettleOutcome outcome = (fields.Text("ackmode") ?? implied) switch
         {
-            "ack_requeue_true" => SettleOutcome.Release,
+            "ack_requeue_true" => SettleOutcome.Nack,
             "ack_requeue_false" => SettleOutcome.Accept,
-            "reject_requeue_true" => SettleOutcome.Requeue,
+            "reject_requeue_true" => SettleOutcome.Fail,
             "reject_requeue_false" => SettleOutcome.Discard,
             _ => throw new ProblemException(Problem.Of(
                 Reason.BadValue, "the ackmode is wrong",
@@ -115,10 +115,9 @@ internal static class MessageRoutes
     {
         Origin? origin = message.Delivery.Origin;
         MessageProperties.TryRead(message.Content.Properties, out MessageProperties properties);
-        int failures = message.Delivery.Message.Failures;
-        properties = !DeliveryHeaders.MayChange(origin, failures) ? properties : properties with
+        properties = !DeliveryHeaders.MayChange(message.Delivery) ? properties : properties with
         {
-            Headers = DeliveryHeaders.Of(properties, origin, failures),
+            Headers = DeliveryHeaders.Of(properties, message.Delivery),
             Expiration = origin is { Deaths.Count: > 0 } ? null : properties.Expiration,
         };
         return new JsonObject

@@ -29,14 +29,12 @@ internal sealed class PolicyRoutes(bool isOperator)
         routes.MapDelete(path + "/{vhost}/{policy}", DeleteAsync).Requires(toChange);
     }
 
-    /// <summary>
-    /// Returns a policy in RabbitMQ's JSON format. The pattern of a <c>/v1</c> policy is translated to a regular expression.
-    /// </summary>
+    /// <summary>Returns a policy in RabbitMQ's JSON format.</summary>
     public static JsonObject Describe(Policy policy, string host) => new()
     {
         ["vhost"] = host,
         ["name"] = policy.Name.ToString(),
-        ["pattern"] = policy.Kind == PolicyKind.Native ? PolicyPattern.ToRegex($"{policy.Pattern}") : $"{policy.Pattern}",
+        ["pattern"] = $"{policy.Pattern}",
         ["apply-to"] = NameOf(policy.Scope),
         ["definition"] = FieldJson.ToNode(policy.Definition),
         ["priority"] = policy.Priority,
@@ -58,17 +56,20 @@ internal sealed class PolicyRoutes(bool isOperator)
     /// <exception cref="ProblemException">The policy is not valid. The text does not name the policy.</exception>
     public static Policy Read(uint host, string name, ManagementFields fields, FieldTable definition, bool isOperator)
     {
-        string applyTo = fields.Text("apply-to") ?? "all";
-        if (!_scopes.TryGetValue(applyTo, out PolicyScope scope))
+        PolicyScope scope = ScopeOf(fields.Text("apply-to") ?? "all");
+        var pattern = Utf8Text.Of(fields.Required("pattern"));
+        var head = new Policy(host, Utf8Text.Of(name), pattern, fields.Number("priority") ?? 0, scope)
         {
-            throw Refused($"apply-to '{applyTo}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
-        }
-
-        var head = new Policy(
-            host, Utf8Text.Of(name), Utf8Text.Of(fields.Required("pattern")), fields.Number("priority") ?? 0,
-            new SettingChanges());
-        return Policy.Create(head, isOperator, scope, definition, out string? error) ?? throw Refused(error!);
+            IsOperator = isOperator,
+        };
+        return head.Define(definition, out string? error) ?? throw Refused(error!);
     }
+
+    /// <exception cref="ProblemException">The name is no value of <c>apply-to</c>.</exception>
+    public static PolicyScope ScopeOf(string name) => _scopes.TryGetValue(name, out PolicyScope scope) ? scope
+        : throw Refused($"apply-to '{name}' is unrecognised; use {string.Join(", ", _scopes.Keys)}");
+
+    public static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
 
     /// <summary>Names the keys of a policy that have no effect, and the queue types that its keys exclude.</summary>
     public static IEnumerable<string> WarningsOf(Policy policy)
@@ -80,10 +81,9 @@ internal sealed class PolicyRoutes(bool isOperator)
 
         foreach (QueueType type in (QueueType[])[QueueType.Classic, QueueType.Quorum])
         {
-            Targets target = type == QueueType.Classic ? Targets.Classic : Targets.Quorum;
-            if ((Policy.TargetsOf(policy.Scope) & ~policy.Targets).HasFlag(target))
+            if ((Policy.TargetsOf(policy.Scope) & ~policy.Targets).HasFlag(RabbitKey.TargetOf(type)))
             {
-                yield return $"does not apply to {QueueArguments.NameOf(type)} queues, which lack a key";
+                yield return $"does not apply to {QueueDeclaration.NameOf(type)} queues, which lack a key";
             }
         }
 
@@ -99,8 +99,6 @@ internal sealed class PolicyRoutes(bool isOperator)
         JsonObject keys = FieldJson.ToNode(policy.Definition);
         return [.. SettingTable.KeysWithoutEffect.Where(key => keys.ContainsKey(key.Name))];
     }
-
-    private static string NameOf(PolicyScope scope) => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{scope}");
 
     private static ProblemException Refused(string why) => new(Problem.Of(Reason.BadValue, why));
 

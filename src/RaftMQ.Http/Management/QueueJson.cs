@@ -12,23 +12,21 @@ internal static class QueueJson
 
     /// <summary>Returns a queue without its statistics in RabbitMQ's JSON format.</summary>
     /// <param name="node">The name of this node.</param>
-    /// <param name="policies">The queue's policy and operator policy.</param>
-    public static JsonObject Of(QueueInfo queue, string host, string node, (Policy? Policy, Policy? Operator) policies) =>
+    public static JsonObject Of(QueueInfo queue, string host, string node) =>
         new()
         {
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
             ["node"] = node,
-            ["type"] = QueueArguments.NameOf(queue.Declaration.Type),
+            ["type"] = QueueDeclaration.NameOf(queue.Declaration.Type),
             ["state"] = "running",
-            ["durable"] = queue.Declaration.Durable ?? true,
-            ["auto_delete"] = queue.Declared.AutoDelete,
+            ["durable"] = queue.Declaration.Durable,
+            ["auto_delete"] = queue.Declaration.AutoDelete,
             ["exclusive"] = queue.Owner != 0,
-            ["arguments"] = FieldJson.ToNode(queue.Declaration.CurrentArguments),
+            ["arguments"] = FieldJson.ToNode(queue.Declaration.Arguments),
             ["policy"] = queue.Policy?.ToString(),
             ["operator_policy"] = queue.OperatorPolicy?.ToString(),
-            ["effective_policy_definition"] =
-                FieldJson.ToNode(EffectiveSettings.DefinitionOf(policies.Policy, policies.Operator)),
+            ["effective_policy_definition"] = FieldJson.ToNode(queue.Layers.ToPolicyDefinition()),
             ["delivery_limit"] = queue.Settings.MaxFailures - 1,
         };
 

@@ -31,8 +31,8 @@ internal static class QueueRoutes
     private static async Task ListAsync(HttpContext context)
     {
         var query = StatisticsQuery.Read(context);
-        (IEnumerable<(QueueWithPolicies Item, string Host)> all, HistoryView history) = await context.Session().WithHistoryAsync(
-            session => context.ListByHostAsync(session.ListQueuesAsync, each => each.Queue.Name.VirtualHost));
+        (IEnumerable<(QueueWithStatistics Item, string Host)> all, HistoryView history) = await context.Session()
+            .WithHistoryAsync(session => context.ListByHostAsync(session.ListQueuesAsync, each => each.Queue.Name.VirtualHost));
         query.RequireFewSamples(all.Count());
         await ManagementResponse.SendAsync(
             context,
@@ -46,8 +46,8 @@ internal static class QueueRoutes
     {
         QueueName name = await context.QueueAsync();
         var query = StatisticsQuery.Read(context);
-        (QueueWithPolicies queue, HistoryView history) = await context.Session().WithHistoryAsync(async session =>
-            await session.FindQueueWithPoliciesAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
+        (QueueWithStatistics queue, HistoryView history) = await context.Session().WithHistoryAsync(async session =>
+            await session.FindQueueWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
         JsonObject described =
             StatisticsJson.AddQueue(Describe(context, queue, context.RouteText("vhost")), queue, history, query);
         if (!query.IsDisabled)
@@ -58,8 +58,8 @@ internal static class QueueRoutes
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
-    private static JsonObject Describe(HttpContext context, QueueWithPolicies queue, string host) =>
-        QueueJson.Of(queue.Queue, host, NodeRoutes.NameOf(context.Service().Monitor.Node), (queue.Policy, queue.OperatorPolicy));
+    private static JsonObject Describe(HttpContext context, QueueWithStatistics queue, string host) =>
+        QueueJson.Of(queue.Queue, host, NodeRoutes.NameOf(context.Service().Monitor.Node));
 
     private static async Task PutAsync(HttpContext context)
     {
@@ -71,10 +71,10 @@ internal static class QueueRoutes
         }
 
         ManagementFields fields = await ManagementFields.ReadAsync(context);
-        FieldTable arguments = fields.Table("arguments");
         ManagementResponse.Done(context, isNew: await context.Session().DeclareQueueAsync(
-            host, Utf8Text.Of(name), arguments, fields.Flag("durable"), fields.Flag("auto_delete")));
-        if (QueueArguments.WithoutEffect(arguments) is [_, ..] idle)
+            host, Utf8Text.Of(name), fields.Table("arguments"), fields.Flag("durable"), fields.Flag("auto_delete")));
+        if (await context.Session().FindQueueAsync(QueueName.Of(name, host.Id)) is { } queue
+            && new EffectiveSettings(queue.Layers).Idle.ToArray() is [_, ..] idle)
         {
             ManagementResponse.Warn(context, $"queue '{name}': no effect: {string.Join(", ", idle)}");
         }

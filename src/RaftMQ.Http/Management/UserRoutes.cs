@@ -17,7 +17,7 @@ internal static class UserRoutes
     private const string OwnHash = "raftmq_password_hash";
 
     /// <summary>The field that marks an exported user who has a role but no tags, as a user of <c>/v1</c>.</summary>
-    private const string IsNative = "raftmq_native";
+    internal const string IsNative = "raftmq_native";
 
     private const string HashField = "password_hash";
     private const string AlgorithmField = "hashing_algorithm";

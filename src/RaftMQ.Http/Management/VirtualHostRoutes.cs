@@ -65,20 +65,20 @@ internal static class VirtualHostRoutes
         return changes;
     }
 
-    public static JsonObject Describe(VirtualHostInfo host)
+    public static JsonObject Describe(VirtualHostInfo host, BrokerSession session)
     {
-        JsonObject described = MetadataOf(host);
+        JsonObject described = MetadataOf(host, session);
         described.Insert(0, "name", host.Name.ToString());
-        described["metadata"] = MetadataOf(host);
+        described["metadata"] = MetadataOf(host, session);
         described["tracing"] = false;
         return described;
     }
 
-    private static JsonObject MetadataOf(VirtualHostInfo host) => new()
+    private static JsonObject MetadataOf(VirtualHostInfo host, BrokerSession session) => new()
     {
         ["description"] = host.Description,
         ["tags"] = new JsonArray([.. host.Tags.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(tag => (JsonNode)tag)]),
-        [DefaultQueueType] = QueueArguments.NameOf(host.DefaultQueueType),
+        [DefaultQueueType] = QueueDeclaration.NameOf(session.DefaultQueueTypeOf(host)),
     };
 
     private static async Task ListAsync(HttpContext context)
@@ -86,14 +86,15 @@ internal static class VirtualHostRoutes
         VirtualHostInfo[] hosts = await context.HostsAsync();
         Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, null);
         await ManagementResponse.SendAsync(
-            context, hosts, host => host.Name.ToString(), host => addStatistics(Describe(host), host.Id));
+            context, hosts, host => host.Name.ToString(), host => addStatistics(Describe(host, context.Session()), host.Id));
     }
 
     private static async Task GetAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         Func<JsonObject, uint, JsonObject> addStatistics = await StatisticsJson.ReadHostsAsync(context, host.Id);
-        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(addStatistics(Describe(host), host.Id)));
+        JsonObject described = addStatistics(Describe(host, context.Session()), host.Id);
+        ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 
     private static async Task PutAsync(HttpContext context)
@@ -103,7 +104,7 @@ internal static class VirtualHostRoutes
         VirtualHostChanges changes = Read(name, fields, warning => ManagementResponse.Warn(context, warning));
 
         // As in RabbitMQ, a request without a type resets the type. An import without a type keeps it.
-        changes = changes with { DefaultQueueType = changes.DefaultQueueType ?? QueueType.Classic };
+        changes = changes with { DefaultQueueType = changes.DefaultQueueType ?? context.Session().DefaultQueueTypeOf(default) };
         ManagementResponse.Done(context, isNew: await context.Session().SetVirtualHostAsync(name, changes));
     }
 

@@ -110,7 +110,8 @@ internal readonly struct NewMessages(HttpRequest http, BrokerSession session, Ut
                 : content with { Exchange = name.Bytes, RoutingKey = Utf8Text.Of(routed.RoutingKey ?? "").Bytes })
         {
             VirtualHost = session.VirtualHost.Id,
-            Priority = (byte)(message.Priority ?? 0),
+            Priority = (byte?)message.Priority,
+            IsStrict = true,
             DelayMs = message.DelayMs ?? 0,
             TimeToLiveMs = message.TimeToLiveMs,
             Id = Encoding.UTF8.GetBytes(message.DeduplicationId ?? ""),

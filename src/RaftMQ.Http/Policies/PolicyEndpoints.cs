@@ -1,6 +1,8 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
+using RaftMQ.Http.Management;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Settings;
@@ -19,23 +21,6 @@ internal static class PolicyEndpoints
         api.MapDelete("/v1/policies/{policy}", DeletePolicyAsync).Requires(Requirement.SetsPolicies);
     }
 
-    /// <exception cref="ProblemException">The settings are not allowed in a policy.</exception>
-    public static Policy PolicyOf(uint host, string name, SetPolicyRequest request)
-    {
-        SettingChanges settings = SettingValues.ToChanges(request.Settings);
-        return settings.Names(QueueSetting.Stream) ? throw new ProblemException(Outcomes.FixedSetting(QueueSetting.Stream))
-            : new Policy(host, Utf8Text.Of(name), Utf8Text.Of(request.Pattern), request.Priority, settings);
-    }
-
-    public static PolicyResponse ResponseOf(Policy policy) => new()
-    {
-        Policy = $"{policy.Name}",
-        Pattern = $"{policy.Pattern}",
-        IsRegex = policy.Kind == PolicyKind.Native ? null : true,
-        Priority = (int)policy.Priority,
-        Settings = SettingValues.Of(EffectiveSettings.Of(QueueDeclaration.Default, policy, null), policy.Settings.Names),
-    };
-
     /// <summary>List the policies.</summary>
     internal static async Task<Ok<PolicyListResponse>> ListPoliciesAsync(BrokerSession session)
     {
@@ -47,8 +32,18 @@ internal static class PolicyEndpoints
     internal static async Task<Ok<SetPolicyResponse>> SetPolicyAsync(
         BrokerSession session, string policy, JsonBody<SetPolicyRequest> body, IdempotencyKey key)
     {
-        await session.SetPolicyAsync(PolicyOf(session.VirtualHost.Id, RoutePaths.NewName(policy), body.Value), key.Text);
-        return TypedResults.Ok(new SetPolicyResponse(policy));
+        SetPolicyRequest request = body.Value;
+        var head = new Policy(
+            session.VirtualHost.Id, Utf8Text.Of(RoutePaths.NewName(policy)), Utf8Text.Of(request.Pattern), request.Priority,
+            PolicyRoutes.ScopeOf(request.ApplyTo ?? "queues"));
+        Policy? defined = head.Define(SettingValues.ToChanges(request.Settings), out string? error);
+        if (defined is null or { Targets: Targets.None })
+        {
+            throw new ProblemException(Problem.Of(Reason.BadValue, error ?? "no queue type has all of these settings"));
+        }
+
+        await session.SetPolicyAsync(defined, key.Text);
+        return TypedResults.Ok(new SetPolicyResponse(policy, TypesOf(defined)));
     }
 
     /// <summary>Show a policy.</summary>
@@ -65,4 +60,19 @@ internal static class PolicyEndpoints
         await session.DeletePolicyAsync(session.VirtualHost.Id, RoutePaths.NewName(policy), key: key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
+
+    private static string[] TypesOf(Policy policy) =>
+        [.. Enum.GetValues<QueueType>().Where(type => policy.Targets.HasFlag(RabbitKey.TargetOf(type)))
+            .Select(QueueDeclaration.NameOf)];
+
+    private static PolicyResponse ResponseOf(Policy policy) => new()
+    {
+        Policy = $"{policy.Name}",
+        Pattern = $"{policy.Pattern}",
+        ApplyTo = PolicyRoutes.NameOf(policy.Scope),
+        QueueTypes = TypesOf(policy),
+        Definition = JsonElement.Parse(FieldJson.ToNode(policy.Definition).ToJsonString()),
+        Priority = policy.Priority,
+        Settings = SettingValues.Of(policy.Settings),
+    };
 }

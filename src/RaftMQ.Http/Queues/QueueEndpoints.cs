@@ -1,5 +1,5 @@
 using System.ComponentModel.DataAnnotations;
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -34,6 +34,7 @@ internal static class QueueEndpoints
         api.MapGet("/v1/queues/{queue}", GetQueueAsync).AndHead().Requires(Requirement.SeesVirtualHost);
         api.MapPatch("/v1/queues/{queue}", ChangeQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapDelete("/v1/queues/{queue}", DeleteQueueAsync).Requires(Requirement.UsesVirtualHost);
+        api.MapDelete("/v1/queues/{queue}/overrides", RemoveOverridesAsync).Requires(Requirement.UsesVirtualHost);
         api.MapPost("/v1/queues/{queue}/purge", PurgeQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapPost("/v1/queues/{queue}/redrive", RedriveQueueAsync).Requires(Requirement.UsesVirtualHost);
         api.MapPost("/v1/queues/{queue}/pause", PauseQueueAsync).Requires(Requirement.UsesVirtualHost);
@@ -74,17 +75,16 @@ internal static class QueueEndpoints
         return TypedResults.Ok(new QueueListResponse([.. queues], page.Next, page.Total));
     }
 
-    /// <summary>Create a queue, or confirm that it exists with the same settings.</summary>
+    /// <summary>Create a queue with the presets, or confirm that it exists with the settings that the body names.</summary>
     /// <response code="201">The queue was created.</response>
     /// <response code="200">The queue exists with the same settings.</response>
     internal static async Task<Results<Created<CreateQueueResponse>, Ok<CreateQueueResponse>>> CreateQueueAsync(
         BrokerSession session, string queue, JsonBody<QueueSettingValues> body, IdempotencyKey key)
     {
         QueueName name = session.QueueNamed(RoutePaths.NewName(queue));
-        SettingChanges changes = SettingValues.ToChanges(body.Value);
-        QueueSettings settings = changes.ApplyTo(QueueSettings.Default);
-        QueueDeclaration declaration = settings.IsStream ? QueueDeclaration.Of(changes) : QueueDeclaration.Of(settings);
-        var response = new CreateQueueResponse(queue, await session.DeclareQueueAsync(name, declaration, key: key.Text));
+        QueueType? type = SettingValues.TakeType(body.Value);
+        var response = new CreateQueueResponse(
+            queue, await session.CreateQueueAsync(name, type, SettingValues.ToChanges(body.Value), key.Text));
         return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
 
@@ -97,16 +97,12 @@ internal static class QueueEndpoints
             : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
-            Diagnosis = diagnosis is null ? null : diagnosis with
-            {
-                Origins = OriginsOf(found, await session.ListSettingsOfPoliciesAsync(name)),
-                IdleArguments = QueueArguments.WithoutEffect(found.Declaration.CurrentArguments) is [_, ..] idle ? idle : null,
-            },
+            Diagnosis = diagnosis is null ? null : diagnosis with { Origins = OriginsOf(found) },
             Offsets = found.Settings.IsStream ? (await StreamEndpoints.ListOffsetsAsync(session, queue)).Value!.Offsets : null,
         });
     }
 
-    /// <summary>Change the settings that the body names.</summary>
+    /// <summary>Override the settings that the body names. The declaration of the queue stays as it is.</summary>
     internal static async Task<Ok<ChangeQueueResponse>> ChangeQueueAsync(
         BrokerSession session, string queue, JsonBody<QueueSettingValues> body, IdempotencyKey key)
     {
@@ -117,7 +113,21 @@ internal static class QueueEndpoints
                 $"send at least one of {string.Join(", ", SettingValues.Names)}");
         }
 
-        await session.ChangeQueueAsync(session.QueueNamed(queue), SettingValues.ToChanges(body.Value), key.Text);
+        SettingChanges changes = SettingValues.ToChanges(body.Value);
+        QueueSettings effective = await session.OverrideAsync(session.QueueNamed(queue), changes, key.Text);
+        QueueSettingValues capped =
+            SettingValues.Of(effective, each => changes.Names(each) && !changes.AgreesWith(effective, each));
+        return TypedResults.Ok(new ChangeQueueResponse(queue) { Capped = capped.Count == 0 ? null : capped });
+    }
+
+    /// <summary>Remove overrides, so that the declaration and the policy decide these settings again.</summary>
+    /// <param name="settings">The names of the settings, separated by commas. Without them, all overrides are removed.</param>
+    internal static async Task<Ok<ChangeQueueResponse>> RemoveOverridesAsync(
+        BrokerSession session, string queue, IdempotencyKey key, string? settings = null)
+    {
+        IEnumerable<QueueSetting> named = settings?.Split(',').Select(SettingValues.SettingNamed)
+            ?? SettingTable.Rows.Select(row => row.Setting);
+        await session.RemoveOverridesAsync(session.QueueNamed(queue), [.. named.Distinct()], key.Text);
         return TypedResults.Ok(new ChangeQueueResponse(queue));
     }
 
@@ -173,26 +183,24 @@ internal static class QueueEndpoints
         queue.Counters.Published, queue.Counters.Accepted, queue.Counters.Expired, queue.Counters.Dropped, queue.Counters.Moved,
         queue.Policy?.ToString(), SettingValues.Of(queue.Settings, _ => true))
     {
+        Type = QueueDeclaration.NameOf(queue.Settings.Type),
+        OperatorPolicy = queue.OperatorPolicy?.ToString(),
+        Overrides = queue.Layers.Overrides.IsEmpty ? null : SettingValues.Of(queue.Layers.Overrides),
         Blocked = queue.Blocked,
         Paused = queue.IsPaused ? true : null,
         FirstOffset = queue.Offsets?.First,
         NextOffset = queue.Offsets?.Next,
     };
 
-    /// <summary>Finds who has set each value, directly or through another setting. An argument wins a tie.</summary>
-    private static Dictionary<string, string> OriginsOf(QueueInfo queue, QueueSetting[] ofPolicies)
+    private static Dictionary<string, string> OriginsOf(QueueInfo queue)
     {
-        QueueSettingValues own = SettingValues.Of(queue.Declared, queue.Declaration.Sets);
-        QueueSettingValues ruled = SettingValues.Of(queue.Settings, setting => ofPolicies.Contains(setting));
-        QueueSettingValues declared = SettingValues.Of(queue.Declared, _ => true);
-        QueueSettingValues defaults = SettingValues.Of(queue.Declaration.Defaults, _ => true);
+        var effective = new EffectiveSettings(queue.Layers);
         return (
-            from setting in SettingValues.Of(queue.Settings, _ => true)
-            let isChanged = !JsonNode.DeepEquals(setting.Value, declared[setting.Key])
-            let isOwn = own.GetValueOrDefault(setting.Key) is not null
-                || !JsonNode.DeepEquals(setting.Value, defaults[setting.Key])
-            where isChanged || isOwn || ruled.GetValueOrDefault(setting.Key) is not null
-            select (setting.Key, isOwn && !isChanged ? "argument" : "policy")).ToDictionary();
+            from row in SettingTable.Rows
+            where effective.OriginOf(row.Setting) != SettingOrigin.Default
+            from field in SettingValues.Of(queue.Settings, setting => setting == row.Setting)
+            where field.Value is not null || row.Setting != QueueSetting.DeadLetters || queue.Settings.DeadLetters is null
+            select (field.Key, JsonNamingPolicy.KebabCaseLower.ConvertName($"{effective.OriginOf(row.Setting)}"))).ToDictionary();
     }
 
     private static ConsumerResponse ResponseOf(ListedConsumer listed)

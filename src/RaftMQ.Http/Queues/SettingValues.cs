@@ -13,16 +13,24 @@ namespace RaftMQ.Http.Queues;
 /// </summary>
 internal static class SettingValues
 {
+    private const string Type = "type";
+    private const string Stream = "stream";
     private const string Queue = "deadLetterQueue";
     private const string Exchange = "deadLetterExchange";
     private const string RoutingKey = "deadLetterRoutingKey";
 
     private static readonly SettingRow[] _rows = [.. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters)];
 
-    public static IEnumerable<string> Names => Rules().Select(rule => rule.Name);
+    public static IEnumerable<string> Names => [.. _rows.Select(row => row.Name), Queue, Exchange, RoutingKey];
 
     public static FieldRule[] Rules() =>
     [
+        new(Type, FieldKind.Text)
+        {
+            Words = [.. Enum.GetValues<QueueType>().Select(QueueDeclaration.NameOf)],
+            Description = "The type of a new queue. The default is that of the virtual host.",
+        },
+        new(Stream, FieldKind.Flag) { Description = "Short for the type stream." },
         .. _rows.Select(RuleOf),
         DeadLetterRule(Queue, "The queue that gets the dead letters."),
         DeadLetterRule(Exchange, "The exchange that gets the dead letters, instead of a queue."),
@@ -32,10 +40,30 @@ internal static class SettingValues
                 + "clears those that it omits."),
     ];
 
+    /// <summary>Removes the type from the validated values of a new queue; null if they name none.</summary>
+    public static QueueType? TakeType(QueueSettingValues values)
+    {
+        QueueType? type = values.Remove(Type, out JsonNode? name) ? QueueDeclaration.TypeNamed((string?)name) : null;
+        bool? isStream = values.Remove(Stream, out JsonNode? flag) ? (bool?)flag : null;
+        return type is not null && isStream == (type != QueueType.Stream)
+            ? throw Refused(Stream, $"{Stream} conflicts with {Type}", "send only the type")
+            : isStream == true ? QueueType.Stream : type;
+    }
+
+    /// <exception cref="ProblemException">No setting has this name.</exception>
+    public static QueueSetting SettingNamed(string name) => name is Queue or Exchange or RoutingKey ? QueueSetting.DeadLetters
+        : Array.Find(_rows, row => row.Name == name)?.Setting
+            ?? throw Refused("settings", $"there is no setting \"{name}\"", $"use {string.Join(", ", Names)}");
+
     /// <param name="values">The values, already validated against the <see cref="Rules"/>.</param>
-    /// <exception cref="ProblemException">The dead-letter fields are not allowed.</exception>
+    /// <exception cref="ProblemException">The values have a type, or the dead-letter fields are not allowed.</exception>
     public static SettingChanges ToChanges(QueueSettingValues values)
     {
+        if (values.Keys.FirstOrDefault(name => name is Type or Stream) is { } field)
+        {
+            throw Refused(field, "the type is fixed when a queue is created", "create another queue");
+        }
+
         var changes = new SettingChanges();
         foreach (SettingRow row in _rows.Where(row => values.ContainsKey(row.Name)))
         {
@@ -55,6 +83,8 @@ internal static class SettingValues
 
         return changes;
     }
+
+    public static QueueSettingValues Of(SettingChanges changes) => Of(changes.ApplyTo(QueueSettings.Default), changes.Names);
 
     public static QueueSettingValues Of(QueueSettings settings, Func<QueueSetting, bool> isWanted)
     {

@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -20,17 +21,20 @@ internal static class VirtualHostEndpoints
     internal static async Task<Ok<VirtualHostListResponse>> ListVirtualHostsAsync(BrokerSession session)
     {
         (VirtualHostInfo Host, long Queues)[] hosts = await session.ListVirtualHostsAsync();
-        return TypedResults.Ok(new VirtualHostListResponse(
-            [.. hosts.Select(each => new VirtualHostResponse($"{each.Host.Name}", (int)each.Queues))]));
+        return TypedResults.Ok(new VirtualHostListResponse([.. hosts.Select(each => new VirtualHostResponse(
+            $"{each.Host.Name}", (int)each.Queues, QueueDeclaration.NameOf(session.DefaultQueueTypeOf(each.Host))))]));
     }
 
     /// <summary>Create a virtual host.</summary>
+    /// <param name="defaultQueueType">The type of the queues that are created without one. It may be changed later.</param>
     /// <response code="201">The virtual host was created.</response>
     /// <response code="200">The virtual host exists.</response>
     internal static async Task<Results<Created<CreateVirtualHostResponse>, Ok<CreateVirtualHostResponse>>> CreateVirtualHostAsync(
-        BrokerSession session, string vhost, IdempotencyKey key)
+        BrokerSession session, string vhost, IdempotencyKey key,
+        [AllowedValues("classic", "quorum", "stream")] string? defaultQueueType = null)
     {
-        var response = new CreateVirtualHostResponse(vhost, await session.CreateVirtualHostAsync(Valid(vhost), key: key.Text));
+        var response = new CreateVirtualHostResponse(
+            vhost, await session.CreateVirtualHostAsync(Valid(vhost), QueueDeclaration.TypeNamed(defaultQueueType), key.Text));
         return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
 

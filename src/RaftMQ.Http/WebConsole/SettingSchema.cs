@@ -4,12 +4,9 @@ using RaftMQ.Queues;
 
 namespace RaftMQ.Http.WebConsole;
 
-/// <summary>Describes the rows of <see cref="SettingTable"/> as JSON Schema, for the forms of the console.</summary>
+/// <summary>Describes the rows of <see cref="SettingTable"/> in JSON, for the forms of the console.</summary>
 internal static class SettingSchema
 {
-    private static readonly QueueSettings _stream =
-        QueueDeclaration.Of(SettingValues.ToChanges(new() { ["stream"] = true })).Settings;
-
     /// <summary>
     /// Returns the schema of each setting by name. The dead-letter target is left out, because it has three fields.
     /// </summary>
@@ -17,33 +14,21 @@ internal static class SettingSchema
         .Where(row => row.Setting != QueueSetting.DeadLetters)
         .Select(row => KeyValuePair.Create<string, JsonNode?>(row.Name, Of(row)));
 
-    /// <summary>Only the settings that a stream may have get a <c>streamDefault</c>.</summary>
+    /// <summary><c>defaults</c> has the value in a new queue for each type that has the setting.</summary>
     private static JsonObject Of(SettingRow row)
     {
-        JsonObject schema = Of(row, row.Get(QueueSettings.Default));
-        if (row.IsOfStreams)
-        {
-            schema["streamDefault"] = row.Get(_stream);
-        }
-
+        JsonObject schema = TypeOf(row);
+        schema["description"] = row.Help;
+        schema["nullable"] = row.Range.MayBeNull;
+        schema["defaults"] = new JsonObject(
+            from type in Enum.GetValues<QueueType>()
+            where row.IsOf(type)
+            let values = SettingValues.Of(QueueDeclaration.WithPresets(type).Settings, setting => setting == row.Setting)
+            select KeyValuePair.Create(QueueDeclaration.NameOf(type), values[row.Name]));
         return schema;
     }
 
-    private static JsonObject Of(SettingRow row, long? usual) =>
-        row.IsFlag ? new() { ["type"] = "boolean", ["description"] = row.Help, ["default"] = usual == 1 }
-        : !row.Words.IsEmpty ? new()
-        {
-            ["type"] = "string",
-            ["description"] = row.Help,
-            ["enum"] = new JsonArray([.. row.Words.Select(word => (JsonNode)word)]),
-            ["default"] = row.Words[(int)usual!],
-        }
-        : new()
-        {
-            ["type"] = row.Range.MayBeNull ? new JsonArray("integer", "null") : (JsonNode)"integer",
-            ["description"] = row.Help,
-            ["minimum"] = row.Range.Min,
-            ["maximum"] = row.Range.Max,
-            ["default"] = usual,
-        };
+    private static JsonObject TypeOf(SettingRow row) => row.Words.IsEmpty
+        ? new() { ["type"] = row.IsFlag ? "boolean" : "integer" }
+        : new() { ["type"] = "string", ["enum"] = new JsonArray([.. row.Words.Select(word => (JsonNode)word)]) };
 }

@@ -22,8 +22,8 @@ public readonly record struct DefinitionSize(Resource Resource, int Amount, int 
     private const int BindingHeadBytes = 16;
 
     /// <summary>The size of a queue.</summary>
-    public static DefinitionSize Of(QueueName name, QueueDeclaration declaration) =>
-        new(Resource.Queues, 1, QueueTable.MemoryBytesOf(name, declaration));
+    public static DefinitionSize Of(QueueName name, SettingLayers layers) =>
+        new(Resource.Queues, 1, QueueTable.MemoryBytesOf(name, layers));
 
     /// <summary>The size of an exchange.</summary>
     public static DefinitionSize Of(Utf8Text name, ExchangeSettings settings) =>

@@ -44,17 +44,15 @@ internal static class Footprint
     public const int Queue = 2_732;
 
     /// <summary>
-    /// The bytes for the settings that an AMQP queue derives from its arguments. In addition, the bytes of the arguments count
+    /// The bytes for the settings that a queue derives from its arguments. In addition, the bytes of the arguments count
     /// twice.
     /// </summary>
     public const int QueueArguments = 640;
 
-    /// <summary>
-    /// The fixed cost of a queue that has settings from <c>/v1</c>; each setting adds <see cref="QueueSetting"/>.
-    /// </summary>
+    /// <summary>The fixed cost of a queue that has overrides.</summary>
     public const int QueueSettings = 512;
 
-    /// <summary>The bytes for each queue setting that was set through <c>/v1</c>.</summary>
+    /// <summary>The bytes for each override.</summary>
     public const int QueueSetting = 64;
 
     public const int Consumer = 400;

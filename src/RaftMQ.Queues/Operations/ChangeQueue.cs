@@ -7,12 +7,18 @@ using RaftMQ.Queues.Users;
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Changes settings of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest messages.
-/// A change that names no setting only marks the queue as used, which delays its expiry.
+/// Sets or removes overrides of a queue. Messages stay where they are, unless the queue exceeds a new limit and drops the oldest
+/// messages. A change that names no setting only marks the queue as used, which delays its expiry.
 /// </summary>
 /// <param name="Session">The id of the requesting session within the sender's run; 0 for none.</param>
 public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Changes, uint Session = 0) : IOperation<ChangeQueue>
 {
+    /// <summary>The settings whose overrides are removed. The layers below then decide their values again.</summary>
+    public IReadOnlyList<QueueSetting> Removed { get; init; } = [];
+
+    /// <summary>Whether the request names no setting.</summary>
+    public bool IsEmpty => Changes.IsEmpty && Removed.Count == 0;
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeQueue;
 
@@ -26,11 +32,12 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
     string? IOperation.QueueText => Queue.ToString();
 
     // An empty change stands for AMQP's passive declaration, which needs no configure permission.
-    string? IOperation.MissingPermission(IRights rights) => Changes.IsEmpty
+    string? IOperation.MissingPermission(IRights rights) => IsEmpty
         ? rights.MissingVirtualHost(Queue.VirtualHost)
-        : rights.MissingToConfigure(Queue, Changes.ApplyTo(QueueSettings.Default));
+        : rights.MissingToConfigure(Queue, Changes.DeadLetters);
 
-    AuditedChange IOperation.ChangeOf(in RequestResult result) => new($"{Queue}: {Changes}", Queue.VirtualHost, !Changes.IsEmpty);
+    AuditedChange IOperation.ChangeOf(in RequestResult result) =>
+        new($"{Queue}: {Changes}{string.Join(", ", Removed.Select(setting => $"unset {setting}"))}", Queue.VirtualHost, !IsEmpty);
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Queues.Execute(this);
 
@@ -39,12 +46,16 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
         writer.Name(Queue);
         writer.Number(Session);
         Changes.Write(writer);
+        writer.ShortBytes([.. Removed.Select(setting => (byte)setting)]);
     }
 
     static ChangeQueue IOperation<ChangeQueue>.Read(ref PayloadReader reader)
     {
         QueueName queue = reader.Name();
         uint session = reader.SmallNumber();
-        return new ChangeQueue(queue, SettingChanges.Read(ref reader), session);
+        return new ChangeQueue(queue, SettingChanges.Read(ref reader), session)
+        {
+            Removed = Array.ConvertAll(reader.ShortBytes().ToArray(), number => (QueueSetting)number),
+        };
     }
 }

@@ -11,11 +11,8 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<CreateVirtualHost>
 {
-    /// <summary>
-    /// The new <see cref="VirtualHostInfo.DefaultQueueType"/>: classic or quorum. The value Native keeps the current default
-    /// type.
-    /// </summary>
-    public QueueType DefaultQueueType { get; init; }
+    /// <summary>The new <see cref="VirtualHostInfo.DefaultQueueType"/>; null keeps the current type.</summary>
+    public QueueType? DefaultQueueType { get; init; }
 
     /// <summary>The new <see cref="VirtualHostInfo.Description"/>; null keeps the current description.</summary>
     public string? Description { get; init; }
@@ -44,14 +41,14 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Text(Name);
-        writer.Number((long)DefaultQueueType);
+        writer.Number((long?)DefaultQueueType + 1 ?? 0);
         writer.OptionalString(Description);
         writer.OptionalString(Tags);
     }
 
     static CreateVirtualHost IOperation<CreateVirtualHost>.Read(ref PayloadReader reader) => new(reader.Text())
     {
-        DefaultQueueType = (QueueType)reader.Number((long)QueueType.Stream),
+        DefaultQueueType = VirtualHostInfo.ReadQueueType(ref reader),
         Description = reader.Flag() ? reader.String(VirtualHostInfo.MaxDescriptionBytes) : null,
         Tags = reader.Flag() ? reader.String() : null,
     };
@@ -59,7 +56,7 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     /// <summary>Returns a copy of a new or existing virtual host, with the values of this operation.</summary>
     internal VirtualHostInfo ApplyTo(VirtualHostInfo host) => host with
     {
-        DefaultQueueType = DefaultQueueType == QueueType.Native ? host.DefaultQueueType : DefaultQueueType,
+        DefaultQueueType = DefaultQueueType ?? host.DefaultQueueType,
         Description = Description ?? host.Description,
         Tags = Tags ?? host.Tags,
     };

@@ -1,26 +1,29 @@
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Rules;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Creates a queue. If the queue exists with an equivalent declaration, nothing changes, but the queue counts as used.
+/// Creates a queue. If the queue exists with an equivalent declaration, nothing changes, but the queue counts as used. A
+/// declaration with presets names no flags and arguments, so only its type is compared.
 /// </summary>
 /// <param name="Declaration">The type and arguments of the queue.</param>
 /// <param name="Owner">For an exclusive queue: the id of the owning session within the sender's run. Otherwise 0.</param>
 public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0)
     : IOperation<DeclareQueue>
 {
-    /// <summary>Declares a queue by its settings, as <c>/v1</c> does.</summary>
+    /// <summary>Declares a queue with the presets, and with an override for each setting that differs from them.</summary>
     public DeclareQueue(QueueName Queue, QueueSettings Settings, uint Owner = 0)
-        : this(Queue, QueueDeclaration.Of(Settings), Owner)
-    {
-    }
+        : this(Queue, QueueDeclaration.WithPresets(Settings.Type), Owner) => Overrides = SettingChanges.To(Settings);
 
-    /// <summary>The settings that the queue has if no policy applies.</summary>
-    public QueueSettings Settings => Declaration.Settings;
+    /// <summary>The overrides of a new queue. An existing queue must have these values.</summary>
+    public SettingChanges Overrides { get; init; } = SettingChanges.None;
+
+    /// <summary>The settings that a new queue has if no policy applies.</summary>
+    public QueueSettings Settings => new SettingLayers(Declaration) { Overrides = Overrides }.ToSettings();
 
     /// <summary>The user who has declared an exclusive queue, as a tag from <see cref="User.TagOf"/>. Otherwise 0.</summary>
     public ulong OwningUser { get; init; }
@@ -48,7 +51,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     string? IOperation.QueueText => Queue.ToString();
 
     string? IOperation.MissingPermission(IRights rights) =>
-        MustExist ? rights.MissingOnQueue(Access.Configure, Queue) : rights.MissingToConfigure(Queue, Settings);
+        MustExist ? rights.MissingOnQueue(Access.Configure, Queue) : rights.MissingToConfigure(Queue, Settings.DeadLetters);
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) => new(Queue.ToString(), Queue.VirtualHost, result.Declared.IsNew);
 
@@ -62,6 +65,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
         writer.Flag(MustBeNew);
         writer.Flag(MustExist);
         Declaration.Write(writer);
+        Overrides.Write(writer);
     }
 
     static DeclareQueue IOperation<DeclareQueue>.Read(ref PayloadReader reader)
@@ -71,6 +75,7 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
         (bool mustBeNew, bool mustExist) = (reader.Flag(), reader.Flag());
         return new DeclareQueue(queue, QueueDeclaration.Read(ref reader), owner)
         {
+            Overrides = SettingChanges.Read(ref reader),
             OwningUser = user,
             MustBeNew = mustBeNew,
             MustExist = mustExist,

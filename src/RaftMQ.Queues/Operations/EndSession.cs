@@ -7,9 +7,7 @@ namespace RaftMQ.Queues.Operations;
 
 /// <summary>Ends the consumers of a session, and deletes its exclusive queues.</summary>
 /// <param name="Session">The id of the session within the sender's run, from 1.</param>
-/// <param name="Lost">Whether the client disconnected without closing. Then a failure is counted for each message that the
-/// session's consumers hold.</param>
-public readonly record struct EndSession(uint Session, bool Lost) : IOperation<EndSession>
+public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 {
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.EndSession;
@@ -29,15 +27,11 @@ public readonly record struct EndSession(uint Session, bool Lost) : IOperation<E
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Runs.Execute(this);
 
-    void IOperation.Write(PayloadWriter writer)
-    {
-        writer.Number(Session);
-        writer.Flag(Lost);
-    }
+    void IOperation.Write(PayloadWriter writer) => writer.Number(Session);
 
     static EndSession IOperation<EndSession>.Read(ref PayloadReader reader)
     {
-        var end = new EndSession(reader.SmallNumber(), reader.Flag());
+        var end = new EndSession(reader.SmallNumber());
         reader.Require(end.Session != 0);
         return end;
     }

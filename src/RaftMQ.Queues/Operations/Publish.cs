@@ -22,12 +22,13 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     private const byte HasMayBePartial = 32;
     private const byte HasHeaderKeys = 64;
     private const byte HasDelayByExchange = 128;
+    private const int HasStrictness = 256;
 
     /// <summary>The id of the virtual host.</summary>
     public uint VirtualHost { get; init; }
 
     /// <summary>Messages with a higher priority are delivered first. A queue caps the priority at its own maximum.</summary>
-    public byte Priority { get; init; }
+    public byte? Priority { get; init; }
 
     /// <summary>
     /// How long the message may wait after it first becomes deliverable, in milliseconds; null if the message has no limit of its
@@ -53,6 +54,12 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// Not allowed in a transaction.
     /// </summary>
     public bool MayBePartial { get; init; }
+
+    /// <summary>
+    /// Whether the publish is refused where RabbitMQ would accept it in vain: with options that a stream ignores, or with a body
+    /// that exceeds the byte limit of a queue all by itself.
+    /// </summary>
+    public bool IsStrict { get; init; }
 
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
@@ -87,14 +94,14 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     void IOperation.Write(PayloadWriter writer)
     {
         int flags = (TimeToLiveMs is null ? 0 : HasTimeToLive) | (DelayMs == 0 ? 0 : HasDelay)
-            | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority == 0 ? 0 : HasPriority)
-            | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0)
+            | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority is null ? 0 : HasPriority)
+            | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0) | (IsStrict ? HasStrictness : 0)
             | (IsDelayByExchange ? HasDelayByExchange : 0);
-        writer.Byte((byte)flags);
+        writer.Number(flags);
         writer.Number(VirtualHost);
-        if (Priority != 0)
+        if (Priority is { } priority)
         {
-            writer.Byte(Priority);
+            writer.Byte(priority);
         }
 
         if (TimeToLiveMs is { } timeToLive)
@@ -118,9 +125,9 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     static Publish IOperation<Publish>.Read(ref PayloadReader reader)
     {
-        byte flags = reader.Byte();
+        long flags = reader.Number((2 * HasStrictness) - 1);
         uint virtualHost = reader.SmallNumber();
-        byte priority = (flags & HasPriority) != 0 ? reader.Byte() : (byte)0;
+        byte? priority = (flags & HasPriority) != 0 ? reader.Byte() : null;
         long? timeToLive = (flags & HasTimeToLive) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : null;
         long delay = (flags & HasDelay) != 0 ? reader.Number(EngineLimits.MaxDelayMs) : 0;
         ReadOnlyMemory<byte> id = (flags & HasId) != 0 ? reader.ShortBytes() : default;
@@ -133,6 +140,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
             Id = id,
             MustRoute = (flags & HasMustRoute) != 0,
             MayBePartial = (flags & HasMayBePartial) != 0,
+            IsStrict = (flags & HasStrictness) != 0,
             HasMoreKeys = (flags & HasHeaderKeys) != 0,
             IsDelayByExchange = (flags & HasDelayByExchange) != 0,
         };

@@ -9,17 +9,17 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
     /// <summary>
-    /// A policy can free space, so a full disk accepts a policy up to this size. That is enough for the longest pattern with the
-    /// usual keys. A cluster has at most 1,000 policies, so all of them fit into the reserve (docs/decisions/0009).
+    /// A policy can free space, so a full disk accepts a policy whose name, pattern and keys have this size together.
+    /// So the policies that a cluster allows by default fit into the reserve (docs/decisions/0009).
     /// </summary>
-    private const int MaxBytesOnFullDisk = 2_048;
+    private const int MaxBytesOnFullDisk = 512;
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPolicy;
 
     static OperationTraits IOperation<SetPolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);
 
-    bool IOperation.NeedsSpace => Policy.TextBytes > MaxBytesOnFullDisk;
+    bool IOperation.NeedsSpace => Policy.Name.Bytes.Length + Policy.TextBytes > MaxBytesOnFullDisk;
 
     uint IOperation.ChargedVirtualHost => Policy.VirtualHost;
 

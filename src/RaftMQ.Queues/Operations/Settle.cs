@@ -73,7 +73,7 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
                 SettleOutcome.Release or SettleOutcome.Fail => true,
                 SettleOutcome.Extend => settle.DelayMs > 0,
                 SettleOutcome.Accept or SettleOutcome.Unseen or SettleOutcome.Reject or SettleOutcome.Discard
-                    or SettleOutcome.Requeue or SettleOutcome.Close => settle.DelayMs is null,
+                    or SettleOutcome.Nack or SettleOutcome.Close => settle.DelayMs is null,
                 _ => false,
             });
         return settle;

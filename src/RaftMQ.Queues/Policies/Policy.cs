@@ -1,30 +1,10 @@
+using System.Buffers;
+using System.Numerics;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues;
-
-/// <summary>Where a policy comes from. The numbers are part of the log format.</summary>
-public enum PolicyKind : byte
-{
-    /// <summary>
-    /// A policy that was created through <c>/v1</c>. In its pattern, <c>*</c> matches any bytes. The policy sets only values that
-    /// the queue does not set itself.
-    /// </summary>
-    Native = 0,
-
-    /// <summary>
-    /// A policy that was created through the management API. Its pattern is a regular expression. Its values are merged with the
-    /// arguments of a queue as in RabbitMQ.
-    /// </summary>
-    RabbitMq = 1,
-
-    /// <summary>
-    /// An operator policy of the management API. It applies in addition to a queue's normal policy, and may have the same name as
-    /// a normal policy.
-    /// </summary>
-    Operator = 2,
-}
 
 /// <summary>RabbitMQ's <c>apply-to</c>. The numbers are part of the log format.</summary>
 public enum PolicyScope : byte
@@ -41,7 +21,7 @@ public enum PolicyScope : byte
     /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
     ClassicQueues = 3,
 
-    /// <summary>Quorum queues, and native queues, which the management API shows as quorum queues.</summary>
+    /// <summary>Queues of <see cref="QueueType.Quorum"/>.</summary>
     QuorumQueues = 4,
 
     /// <summary>Queues of <see cref="QueueType.Stream"/>.</summary>
@@ -49,118 +29,62 @@ public enum PolicyScope : byte
 }
 
 /// <summary>
-/// Gives settings to all queues whose names match a pattern. If several policies match a queue, the policy with the highest
-/// priority wins. Among equal priorities, the policy whose name sorts first wins. The constructor creates a policy of
-/// <see cref="PolicyKind.Native"/>.
+/// Gives settings to all queues and exchanges whose names match a pattern. If several policies match, the policy with the highest
+/// priority wins. Among equal priorities, the policy whose name sorts first wins. <c>Define</c> completes a new policy.
 /// </summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Name">The name, which is unique among the policies, or among the operator policies, of the virtual host.</param>
-/// <param name="Pattern">The pattern as it was written; see <see cref="PolicyKind"/>.</param>
-/// <param name="Priority">The highest priority wins.</param>
-/// <param name="Settings">The values that the policy sets.</param>
-public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, long Priority, SettingChanges Settings)
+/// <param name="Pattern">A regular expression of at most <see cref="MaxPatternBytes"/>.</param>
+public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, long Priority, PolicyScope Scope)
 {
-    /// <summary>The highest priority that <c>/v1</c> accepts.</summary>
-    public const int MaxPriority = 1_000_000;
-
     /// <summary>The maximum size of a regular expression, in bytes.</summary>
     public const int MaxPatternBytes = 1_024;
 
     /// <summary>The maximum size of the encoded <see cref="Definition"/>, in bytes.</summary>
     private const int MaxDefinitionBytes = 4_096;
 
-    /// <summary>
-    /// Where the policy comes from. The kind decides the syntax of the pattern, and how the values merge with those of a queue.
-    /// </summary>
-    public PolicyKind Kind { get; private init; }
+    private static readonly SearchValues<byte> Metacharacters = SearchValues.Create(@"\^$.|?*+()[{"u8);
 
-    /// <summary>The kinds of queues and exchanges that the policy was written for.</summary>
-    public PolicyScope Scope { get; private init; }
+    /// <summary>Whether this is an operator policy. It applies in addition to a normal policy, and caps the limits.</summary>
+    public bool IsOperator { get; init; }
 
-    /// <summary>
-    /// The keys and values of the policy as the client wrote them. For a policy of <c>/v1</c>, the equivalent keys of RabbitMQ.
-    /// </summary>
-    public FieldTable Definition => Kind != PolicyKind.Native ? Written : FieldTable.Of(
-        RabbitKey.Write(Settings.ForRabbitMq(), QueueType.Native)
-            .Where(pair => (pair.Key.Use & (KeyUse.PolicyKey | KeyUse.Extension)) == KeyUse.PolicyKey)
-            .Select(pair => KeyValuePair.Create(pair.Key.Name, (object?)pair.Value)));
+    /// <summary>The keys and values as the client wrote them.</summary>
+    public FieldTable Definition { get; private init; }
+
+    /// <summary>The settings that the keys name.</summary>
+    public SettingChanges Settings => Keys.Settings;
 
     /// <summary>
     /// The queue types and exchanges that the policy can apply to. This is the <see cref="Scope"/>, minus each queue type that
     /// does not support all keys of the policy.
     /// </summary>
-    public Targets Targets { get; private init; } = Targets.AllQueues;
+    public Targets Targets { get; private init; }
 
     /// <summary>The alternate exchange for exchanges that do not name their own.</summary>
     public Utf8Text? Alternate { get; private init; }
 
-    /// <summary>Whether the kind is <see cref="PolicyKind.Operator"/>.</summary>
-    public bool IsOperator => Kind == PolicyKind.Operator;
+    internal KeySettings Keys { get; private init; } = null!;
 
-    /// <summary>
-    /// The dead-letter routing key of the policy. The key is stored separately, because it also applies to a queue whose
-    /// dead-letter exchange comes from an argument.
-    /// </summary>
-    internal Utf8Text? DeadLetterRoutingKey { get; private init; }
+    /// <summary>The only name that a pattern such as <c>^orders\.eu$</c> matches; null for other patterns.</summary>
+    internal Utf8Text? ExactName { get; private init; }
 
     /// <summary>The bytes of the pattern and the definition.</summary>
-    internal int TextBytes => Pattern.Bytes.Length + Written.Encoded.Length;
+    internal int TextBytes => Pattern.Bytes.Length + Definition.Encoded.Length;
 
     /// <summary>The <see cref="Footprint"/> of the policy, including the compiled pattern.</summary>
-    internal int MemoryBytes => Footprint.Policy + (Regex is null ? 0 : TextBytes + (Regex.States * NameRegex.StateBytes));
+    internal int MemoryBytes =>
+        Footprint.Policy + TextBytes + (Regex is null ? Pattern.Bytes.Length : Regex.States * NameRegex.StateBytes);
 
-    /// <summary>The maximum number of <see cref="Work"/> steps that <see cref="Matches"/> takes.</summary>
-    internal int MaxWorkToMatch => Regex?.MaxWork ?? (1 + (Pattern.Bytes.Length / 16));
+    /// <summary>The most steps of <see cref="Work"/> that the policy adds to finding the policy of any name.</summary>
+    internal int MaxWorkToMatch => Regex?.MaxWork ?? 0;
 
     /// <summary>The steps of <see cref="Work"/> for reading the definition and compiling the pattern.</summary>
-    internal int WorkToRead => Regex is null ? 0 : Work.Definition + (Work.Visit * (TextBytes + NameRegex.MaxStates));
+    internal int WorkToRead => Work.Definition + (Work.Visit * (TextBytes + (Regex is null ? 0 : NameRegex.MaxStates)));
 
-    private FieldTable Written { get; init; }
+    private object Identity => (VirtualHost, Name, Pattern, Priority, Scope, IsOperator, new Utf8Text(Definition.Encoded));
 
+    /// <summary>Null if the policy has an <see cref="ExactName"/>.</summary>
     private NameRegex? Regex { get; init; }
-
-    /// <summary>Makes a policy of the management API, and checks it as RabbitMQ does.</summary>
-    /// <param name="head">The virtual host, the name, the regular expression and the priority.</param>
-    /// <param name="scope">RabbitMQ's <c>apply-to</c>.</param>
-    /// <param name="definition">The keys as written. The caller decides whether to allow <see cref="KeyUse.Removed"/>
-    /// keys.</param>
-    /// <param name="error">If the result is null: a message that says what is wrong and what is allowed.</param>
-    public static Policy? Create(Policy head, bool isOperator, PolicyScope scope, FieldTable definition, out string? error)
-    {
-        Dictionary<string, Field> fields = RabbitKey.Index(definition);
-        error = head.Pattern.Bytes.Length > MaxPatternBytes ? $"the pattern is too long; use at most {MaxPatternBytes} bytes"
-            : definition.Encoded.Length > MaxDefinitionBytes ? $"the definition may have {MaxDefinitionBytes} bytes"
-            : fields.Count == 0 ? "no policy provided; the definition needs at least one key"
-            : fields.Select(pair => FaultOf(pair.Key, pair.Value, isOperator)).FirstOrDefault(fault => fault is not null);
-        if (error is not null)
-        {
-            return null;
-        }
-
-        if (RegexParser.Compile(head.Pattern, out string? reason) is not { } regex)
-        {
-            error = $"the pattern {head.Pattern} is refused: {reason}";
-            return null;
-        }
-
-        // As in RabbitMQ, a policy does not apply to a queue type that lacks support for one of its keys.
-        Targets targets = SettingTable.Keys.Select(each => each.Key).Where(key => fields.ContainsKey(key.Name)).Aggregate(
-            TargetsOf(scope),
-            (left, key) => left & (key.PolicyTypes | Targets.Exchanges | (key.Types == Targets.Stream ? 0 : Targets.Native)));
-        return head with
-        {
-            Kind = isOperator ? PolicyKind.Operator : PolicyKind.RabbitMq,
-            Scope = scope,
-            Targets = isOperator ? targets & Targets.AllQueues : targets,
-            Written = definition,
-            Regex = regex,
-            Settings = RabbitKey.Read(Find),
-            Alternate = RabbitKey.TextOf(Find(SettingTable.AlternateExchange)),
-            DeadLetterRoutingKey = RabbitKey.TextOf(Find(SettingTable.DeadLetterRoutingKey)),
-        };
-
-        Field? Find(RabbitKey key) => fields.TryGetValue(key.Name, out Field field) ? field : null;
-    }
 
     /// <summary>The targets of a scope, before unsupported keys exclude any queue type.</summary>
     public static Targets TargetsOf(PolicyScope scope) => scope switch
@@ -169,19 +93,93 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         PolicyScope.Queues => Targets.AllQueues,
         PolicyScope.Exchanges => Targets.Exchanges,
         PolicyScope.ClassicQueues => Targets.Classic,
-        PolicyScope.QuorumQueues => Targets.Quorum | Targets.Native,
+        PolicyScope.QuorumQueues => Targets.Quorum,
         PolicyScope.Streams => Targets.Stream,
         _ => Targets.None,
     };
+
+    /// <summary>Returns this policy with its keys, after the checks that RabbitMQ makes.</summary>
+    /// <param name="definition">The keys. The caller decides whether to allow <see cref="KeyUse.Removed"/> keys.</param>
+    /// <param name="error">If the result is null: a message that says what is wrong and what is allowed.</param>
+    public Policy? Define(FieldTable definition, out string? error)
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(definition);
+        error = FaultOf(definition, fields);
+        Utf8Text? exactName = error is null ? ExactNameOf(Pattern.Bytes.Span) : null;
+        NameRegex? regex = null;
+        if (error is null && exactName is null)
+        {
+            regex = RegexParser.Compile(Pattern, out string? reason);
+            error = regex is null ? $"the pattern {Pattern} is refused: {reason}" : null;
+        }
+
+        KeySettings? keys = error is null ? KeySettings.Read(Find) : null;
+        if (keys is null || (error = FaultOfRetry(keys)) is not null)
+        {
+            return null;
+        }
+
+        // As in RabbitMQ, a policy does not apply to a queue type that lacks support for one of its keys.
+        Targets targets = SettingTable.Keys.Select(each => each.Key).Where(key => fields.ContainsKey(key.Name))
+            .Aggregate(TargetsOf(Scope), (left, key) => left & (key.PolicyTypes | Targets.Exchanges));
+        return this with
+        {
+            Targets = IsOperator ? targets & Targets.AllQueues : targets,
+            Definition = definition,
+            Keys = keys,
+            Alternate = KeySettings.TextOf(Find(SettingTable.AlternateExchange)),
+            ExactName = exactName,
+            Regex = regex,
+        };
+
+        Field? Find(RabbitKey key) => fields.TryGetValue(key.Name, out Field field) ? field : null;
+    }
+
+    /// <summary>Returns this policy with the keys for some settings. Of two keys, the one that more types have wins.</summary>
+    /// <inheritdoc cref="Define(FieldTable, out string)"/>
+    public Policy? Define(SettingChanges settings, out string? error)
+    {
+        List<KeyValuePair<string, object?>> keys = [];
+        foreach ((SettingRow row, long? value) in settings.Values)
+        {
+            RabbitKey? key = row.Keys.Where(key => key.Use.HasFlag(KeyUse.PolicyKey) && Reach(key) > 0)
+                .Where(key => value is { } number && key.Values.Write(number) is { } text && key.Values.Read(text) == number)
+                .MaxBy(Reach);
+            if (row.Setting == QueueSetting.DeadLetters && settings.DeadLetters is var (exchange, routingKey))
+            {
+                keys.Add(new(SettingTable.DeadLetterExchange.Name, $"{exchange}"));
+                keys.AddRange(routingKey is null ? [] : [new(SettingTable.DeadLetterRoutingKey.Name, $"{routingKey}")]);
+            }
+            else if (key is not null)
+            {
+                keys.Add(new(key.Name, key.Values.Write(value!.Value)));
+            }
+            else
+            {
+                error = $"no policy for these queues can give {row.Name} this value; leave it out, or set it on each queue";
+                return null;
+            }
+        }
+
+        return Define(FieldTable.Of(keys), out error);
+
+        int Reach(RabbitKey key) => BitOperations.PopCount((uint)(key.PolicyTypes & TargetsOf(Scope)));
+    }
+
+    /// <summary>Policies are equal if they are stored as the same bytes.</summary>
+    public bool Equals(Policy? other) => other is not null && Identity.Equals(other.Identity);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Identity.GetHashCode();
 
     /// <summary>Whether the policy applies to a queue or an exchange of its virtual host.</summary>
     /// <param name="target">The type of the queue, or exchanges.</param>
     /// <param name="name">At most 255 bytes.</param>
     /// <param name="steps">Increased by the steps of <see cref="Work"/> that the match takes.</param>
-    internal bool Matches(Targets target, ReadOnlySpan<byte> name, ref long steps)
+    internal bool Matches(Targets target, Utf8Text name, ref long steps)
     {
-        steps += Regex is null ? MaxWorkToMatch : Targets.HasFlag(target) ? 0 : 1;
-        return Targets.HasFlag(target) && (Regex?.Matches(name, ref steps) ?? MatchesStars(Pattern.Bytes.Span, name));
+        steps += Regex is null || !Targets.HasFlag(target) ? 1 : 0;
+        return Targets.HasFlag(target) && (Regex?.Matches(name.Bytes.Span, ref steps) ?? name == ExactName);
     }
 
     internal void Write(PayloadWriter writer)
@@ -191,15 +189,9 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         writer.Number(Pattern.Bytes.Length);
         writer.Bytes(Pattern.Bytes.Span);
         writer.SignedNumber(Priority);
-        writer.Byte((byte)Kind);
-        if (Kind == PolicyKind.Native)
-        {
-            Settings.Write(writer);
-            return;
-        }
-
-        writer.Byte((byte)Scope);
-        writer.Table(Written);
+        writer.Number((long)Scope);
+        writer.Flag(IsOperator);
+        writer.Table(Definition);
     }
 
     internal static Policy Read(ref PayloadReader reader)
@@ -209,23 +201,58 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
             reader.Text().Copy(),
             new Utf8Text(reader.Bytes((int)reader.Number(MaxPatternBytes))).Copy(),
             reader.SignedNumber(),
-            new SettingChanges());
-        var kind = (PolicyKind)reader.Byte();
-        if (kind == PolicyKind.Native)
+            (PolicyScope)reader.Number((long)PolicyScope.Streams))
         {
-            reader.Require(head.Pattern.Bytes.Length <= byte.MaxValue);
-            return head with { Settings = SettingChanges.Read(ref reader) };
-        }
-
-        var scope = (PolicyScope)reader.Byte();
-        Policy? policy = Create(head, kind == PolicyKind.Operator, scope, reader.Table(MaxDefinitionBytes), out _);
-        reader.Require(policy is not null && kind <= PolicyKind.Operator && scope <= PolicyScope.Streams);
+            IsOperator = reader.Flag(),
+        };
+        Policy? policy = head.Define(reader.Table(MaxDefinitionBytes), out _);
+        reader.Require(policy is not null);
         return policy ?? head;
     }
 
-    private static string? FaultOf(string name, Field field, bool isOperator)
+    private static Utf8Text? ExactNameOf(ReadOnlySpan<byte> pattern)
     {
-        KeyUse use = isOperator ? KeyUse.OperatorKey : KeyUse.PolicyKey;
+        if (pattern is not [(byte)'^', .. var text, (byte)'$'])
+        {
+            return null;
+        }
+
+        List<byte> name = [];
+        for (int i = 0; i < text.Length; i++)
+        {
+            // A backslash makes a literal of any character that is no letter or digit.
+            bool isEscape = text[i..] is [(byte)'\\', var next, ..] && !char.IsAsciiLetterOrDigit((char)next);
+            if (!isEscape && Metacharacters.Contains(text[i]))
+            {
+                return null;
+            }
+
+            name.Add(text[isEscape ? ++i : i]);
+        }
+
+        return new Utf8Text(name.ToArray());
+    }
+
+    private static string? FaultOfRetry(KeySettings keys) => keys switch
+    {
+        _ when keys.RetryMaxMs < keys.RetryMinMs => "delayed-retry-max is below delayed-retry-min; raise it, or leave it out",
+        { RetryMinMs: null } when keys.Settings.TryGet(QueueSetting.DelayedReturns, out long? type)
+            && type != (long)DelayedReturns.Disabled && !keys.Settings.Names(QueueSetting.RetryDelayMs)
+            => "delayed-retry-type needs a delay; add delayed-retry-min",
+        _ => null,
+    };
+
+    private string? FaultOf(FieldTable definition, Dictionary<string, Field> fields) => fields switch
+    {
+        _ when Pattern.Bytes.Length > MaxPatternBytes => $"the pattern is too long; use at most {MaxPatternBytes} bytes",
+        _ when definition.Encoded.Length > MaxDefinitionBytes => $"the definition may have {MaxDefinitionBytes} bytes",
+        { Count: 0 } => "no policy provided; the definition needs at least one key",
+        _ => fields.Select(pair => FaultOf(pair.Key, pair.Value)).FirstOrDefault(fault => fault is not null),
+    };
+
+    private string? FaultOf(string name, Field field)
+    {
+        KeyUse use = IsOperator ? KeyUse.OperatorKey : KeyUse.PolicyKey;
         IEnumerable<RabbitKey> keys = SettingTable.Keys.Select(each => each.Key);
         if (keys.FirstOrDefault(key => key.Name == name && (key.Use & (use | KeyUse.Removed)) != 0) is not { } found)
         {
@@ -236,31 +263,5 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
 
         return found.Values.Accepts(KeyValues.Of(field)) ? null
             : $"{KeyValues.Show(field)} is not a valid {name}; use {found.Values.Allowed}";
-    }
-
-    private static bool MatchesStars(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> name)
-    {
-        (int first, int last) = (pattern.IndexOf((byte)'*'), pattern.LastIndexOf((byte)'*'));
-        if (first < 0 || !name.StartsWith(pattern[..first]) || !name[first..].EndsWith(pattern[(last + 1)..]))
-        {
-            return first < 0 && name.SequenceEqual(pattern);
-        }
-
-        // Match each part between two stars at its earliest position in the name. This leaves the longest rest of the name for
-        // the later parts, so no backtracking is needed.
-        name = name[first..^(pattern.Length - last - 1)];
-        ReadOnlySpan<byte> middle = pattern[first..last];
-        foreach (Range range in middle.Split((byte)'*'))
-        {
-            int place = name.IndexOf(middle[range]);
-            if (place < 0)
-            {
-                return false;
-            }
-
-            name = name[(place + middle[range].Length)..];
-        }
-
-        return true;
     }
 }

@@ -15,8 +15,11 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
     /// </summary>
     public Origin? Origin { get; init; }
 
+    /// <summary>The type of the queue.</summary>
+    public QueueType QueueType { get; init; }
+
     /// <summary>Whether the message was read from a stream. Then it has no holder, and only one node knows of it.</summary>
-    public bool IsOfStream { get; init; }
+    public bool IsOfStream => QueueType == QueueType.Stream;
 
     /// <summary>The offset of the message in its stream; null for other queues.</summary>
     public long? StreamOffset => IsOfStream ? StreamView.OffsetOf(Position) : null;

@@ -139,8 +139,8 @@ public enum Refusal : byte
     /// <summary>The operation needs a stream.</summary>
     NotStream,
 
-    /// <summary>The type of the queue allows no other value of <see cref="RequestResult.Setting"/>.</summary>
-    FixedSetting,
+    /// <summary>A strict publish has a delay, a priority or a time to live, but only streams would get the message.</summary>
+    IdleOption,
 
     /// <summary>The stream has not reached the offset. <see cref="RequestResult.Limit"/> is its next offset.</summary>
     OffsetAfterEnd,

@@ -5,11 +5,11 @@ namespace RaftMQ.Queues.Rules;
 /// <summary>Adds new messages to queues.</summary>
 internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping)
 {
-    /// <summary>
-    /// The highest message priority that a quorum queue treats as normal. A quorum queue has only two priorities, normal and
-    /// high.
-    /// </summary>
-    private const int HighestNormalPriority = 4;
+    /// <summary>A quorum queue has 32 strict priorities, as in RabbitMQ 4.3.</summary>
+    private const int HighestQuorumPriority = 31;
+
+    /// <summary>The priority that a quorum queue gives to a message without one.</summary>
+    private const int NormalQuorumPriority = 4;
 
     /// <summary>Adds a message at the end of a queue.</summary>
     /// <param name="origin">The route by which the message reached the queue; null if the message was published by the name of
@@ -39,9 +39,10 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             // A stream has no delays, and no message expires before an older one. So its times never fall, and it has no gaps.
             // The content has the exchange and the routing key, so a plain origin would only cost memory.
             origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? origin : null;
+            queue.HasIgnoredOptions |= holder == Holder.Delayed || message is { Priority: > 0 } or { TimeToLiveMs: not null };
             (message, holder) = (message.Renewed(state.NowMs, hasOrigin: origin is not null), 0);
         }
-        else if (!queue.IsNative)
+        else
         {
             message = message.ExpiringWithin(queue.Settings.TimeToLiveMs);
         }
@@ -51,8 +52,9 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
 
     private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)
     {
-        int priority = queue.Settings.Type != QueueType.Quorum ? Math.Min(message.Priority, queue.Settings.MaxPriority)
-            : message.Priority > HighestNormalPriority ? 1 : 0;
+        int priority = queue.Settings.Type == QueueType.Quorum
+            ? Math.Min((int?)message.Priority ?? NormalQuorumPriority, HighestQuorumPriority)
+            : Math.Min(message.Priority ?? 0, queue.Settings.MaxPriority);
         ulong position = Position.Of(priority, queue.NextSequence++);
         queue.Messages.CountNew(message);
         if (group is { } id)

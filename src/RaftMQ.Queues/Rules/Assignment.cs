@@ -87,9 +87,11 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
     {
         if (queue.IsOverfull)
         {
-            StoredMessage victim = queue.NextToEvict();
+            // RabbitMQ evicts the head of the queue, even if the head has the highest priority. Blocked messages are evicted,
+            // too. Otherwise one stuck group would push out all other groups.
+            queue.Messages.TryGetReadyOrBlocked(0, out StoredMessage victim);
             moves.Detach(queue, victim);
-            if (queue.Settings.Overflow == QueueOverflow.DeadLetterOldest)
+            if (queue.Settings.DeadLetters is not null)
             {
                 moves.GiveUp(queue, victim.Position, victim.Message, DeathReason.QueueFull);
             }
@@ -133,16 +135,8 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
     private void ReturnFirst(Queue queue, Consumer ended)
     {
         queue.Messages.TryGetFirstOf(ended.Id, 0, out StoredMessage stored);
-        ConsumerEnding ending = ended.Ending;
         moves.Detach(queue, stored);
         Message message = stored.Message.Returned(Message.Flag.ReceiptClosed | Message.Flag.Redelivered);
-        if (ending == ConsumerEnding.Lost)
-        {
-            moves.Fail(queue, stored.Position, message, delayMs: 0);
-        }
-        else
-        {
-            moves.Release(queue, stored.Position, message, delayMs: 0);
-        }
+        moves.Fail(queue, stored.Position, message, ReturnCause.Disconnected);
     }
 }

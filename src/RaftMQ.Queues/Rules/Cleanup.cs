@@ -38,7 +38,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
         }
     }
 
-    /// <summary>Removes bindings, then queues, then exchanges, and finally the virtual host with its policies.</summary>
+    /// <summary>Removes bindings, then queues, then exchanges, then policies, and finally the virtual host.</summary>
     /// <returns>The remaining budget.</returns>
     public int Remove(VirtualHostState host, int work)
     {
@@ -57,9 +57,13 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             {
                 state.Topology.Remove(exchange);
             }
+            else if (state.Policies.FirstOf(host.Id) is { } policy)
+            {
+                scope.Work += Work.Definition;
+                state.Policies.Replace(policy, null);
+            }
             else
             {
-                state.Policies.RemoveAllOf(host.Id);
                 state.VirtualHosts.Remove(host);
                 return work - 1;
             }

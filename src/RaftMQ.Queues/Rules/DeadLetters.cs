@@ -201,7 +201,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     /// count as full, because a delivery is about to free space.
     /// </summary>
     private bool IsFull(Queue queue, in Message message) =>
-        space.CheckQueue(queue, message.Length, message.BodyLength).Refusal != Refusal.None
+        space.CheckQueue(queue, message.BodyLength).Refusal != Refusal.None
         && !(queue is { Settings.Type: QueueType.Classic, Messages.Ready: > 0 } && queue.Consumers.Next(queue, idle: false) != 0);
 
     private static DeadLetterOutcome OutcomeOf(in RequestResult check) => check.Refusal switch

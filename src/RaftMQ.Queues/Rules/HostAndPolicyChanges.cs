@@ -100,28 +100,29 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
     /// </summary>
     private RequestResult Replace(Policy? former, Policy? policy)
     {
-        uint host = (policy ?? former)!.VirtualHost;
-        Policy[] next = state.Policies.After(host, former, policy);
+        (uint host, bool isOperator) = ((policy ?? former)!.VirtualHost, (policy ?? former)!.IsOperator);
 
         // Each later declaration matches its name against all patterns, and is never refused for too much work. So check here
         // that this matching stays within the work limit for any name.
-        if (policy is not null && state.CheckWork(next.Sum(each => (long)each.MaxWorkToMatch)) is { Refusal: > 0 } tooCostly)
+        long growth = (policy?.MaxWorkToMatch ?? 0) - (former?.MaxWorkToMatch ?? 0);
+        if (growth > 0 && state.CheckWork(state.Policies.MaxWorkToMatch(host) + growth) is { Refusal: > 0 } tooCostly)
         {
             return tooCostly;
         }
 
-        bool isOperator = (policy ?? former)!.IsOperator;
-        Policy[] successors = [.. next.Where(each => each.IsOperator == isOperator
-            && (ReferenceEquals(each, policy) || (former is not null && PolicyTable.Compare(former, each) < 0)))];
-        bool hasExchanges = ((former?.Targets ?? 0) | (policy?.Targets ?? 0)).HasFlag(Targets.Exchanges);
-        long steps = state.Queues.Count + (hasExchanges ? state.Topology.Exchanges.Count : 0);
+        Policy[] both = [.. new[] { former, policy }.OfType<Policy>()];
+        Utf8Text[]? names = Array.Exists(both, each => each.ExactName is null) ? null
+            : [.. both.Select(each => each.ExactName!.Value).Distinct()];
+        bool hasExchanges = Array.Exists(both, each => each.Targets.HasFlag(Targets.Exchanges));
+        long steps = 0;
         var queues = Rematch(
-            state.Queues.InOrder.Where(queue => queue.Host.Id == host),
+            names?.Select(name => state.Queues.Find(new QueueName(name.Bytes, host))) ?? state.Queues.InOrder,
             queue => (
-                isOperator ? queue.OperatorPolicy : queue.Policy, RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
+                queue.Host.Id, isOperator ? queue.Layers.OperatorPolicy : queue.Layers.Policy,
+                RabbitKey.TargetOf(queue.Settings.Type), new Utf8Text(queue.Name.Utf8)));
         var exchanges = Rematch(
-            hasExchanges ? state.Topology.Exchanges.Where(exchange => exchange.VirtualHost == host) : [],
-            exchange => (exchange.Policy, Targets.Exchanges, exchange.Name.Bytes));
+            !hasExchanges ? [] : names?.Select(name => state.Topology.Find(host, name)) ?? state.Topology.Exchanges,
+            exchange => (exchange.VirtualHost, exchange.Policy, Targets.Exchanges, exchange.Name));
         scope.Work += steps;
 
         // The work limit applies separately to matching the names and to deriving the settings. So a policy with an ordinary
@@ -136,7 +137,8 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         scope.Work += settingSteps;
         foreach ((Queue queue, Policy? found) in queues)
         {
-            PolicyTable.Change(queue, isOperator ? queue.Policy : found, isOperator ? found : queue.OperatorPolicy, state.NowMs);
+            SettingLayers layers = queue.Layers;
+            queue.Change(isOperator ? layers with { OperatorPolicy = found } : layers with { Policy = found }, state.NowMs);
             scope.Change(queue);
         }
 
@@ -144,21 +146,19 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         state.Topology.ForgetRoutes();
         return default;
 
-        List<(T Item, Policy? Policy)> Rematch<T>(
-            IEnumerable<T> items, Func<T, (Policy?, Targets, ReadOnlyMemory<byte>)> describe)
+        List<(T Item, Policy? Policy)> Rematch<T>(IEnumerable<T?> items, Func<T, (uint, Policy?, Targets, Utf8Text)> describe)
         {
             List<(T, Policy?)> changed = [];
-            foreach (T item in items.TakeWhile(_ => steps <= state.Limits.MaxWorkPerRequest))
+            foreach (T item in items.OfType<T>().TakeWhile(_ => ++steps <= state.Limits.MaxWorkPerRequest))
             {
-                (Policy? present, Targets target, ReadOnlyMemory<byte> name) = describe(item);
-                if (former is not null && ReferenceEquals(present, former))
+                (uint ownHost, Policy? present, Targets target, Utf8Text name) = describe(item);
+                bool hadFormer = former is not null && ReferenceEquals(present, former);
+                bool mayWin = policy is not null && (hadFormer || present is null || PolicyTable.Compare(policy, present) < 0);
+                Policy? found = ownHost == host && mayWin && policy!.Matches(target, name, ref steps) ? policy : null;
+                if (hadFormer || found is not null)
                 {
-                    changed.Add((item, Array.Find(successors, each => each.Matches(target, name.Span, ref steps))));
-                }
-                else if (policy is not null && (present is null || PolicyTable.Compare(policy, present) < 0)
-                    && policy.Matches(target, name.Span, ref steps))
-                {
-                    changed.Add((item, policy));
+                    found = hadFormer ? state.Policies.Choose(host, isOperator, target, name, ref steps, former, found) : found;
+                    changed.Add((item, found));
                 }
             }
 

@@ -159,6 +159,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             scope.Results.Add(new Delivery(holder, id, stored.Position, stored.Message)
             {
                 Origin = queue.Messages.OriginOf(stored.Position, stored.Message),
+                QueueType = queue.Settings.Type,
             });
         }
 

@@ -18,7 +18,6 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     {
         scope.Work += Work.Message;
         queue.Messages.Remove(stored);
-        queue.CountTurn(stored);
         if (Holder.IsQueue(stored.Holder))
         {
             return;
@@ -50,8 +49,6 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         queue.Consumers.Remove(consumer);
         state.Consumers.Remove(consumer);
         queue.UsedAtMs = queue.Settings.Type == QueueType.Classic ? queue.UsedAtMs : state.NowMs;
-        queue.IsAbandoned |= queue.Settings is { AutoDelete: true, Type: QueueType.Native }
-            && queue.HadConsumer && queue.Consumers.Count == 0;
     }
 
     /// <summary>
@@ -91,6 +88,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         scope.Results.Add(new Delivery(holder, queue.Id, stored.Position, message)
         {
             Origin = queue.Messages.OriginOf(stored.Position, message),
+            QueueType = queue.Settings.Type,
         });
         return true;
     }
@@ -111,40 +109,23 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         }
     }
 
-    /// <summary>Returns a detached message without counting a failure, unless the queue counts all returns as failures.</summary>
-    /// <inheritdoc cref="Fail"/>
-    public void Release(Queue queue, ulong position, in Message message, long? delayMs)
-    {
-        if (queue.Settings.CountedFailures == FailureCounting.AllReturns)
-        {
-            Fail(queue, position, message, delayMs);
-        }
-        else
-        {
-            Return(queue, position, message, delayMs ?? 0);
-        }
-    }
-
     /// <summary>
-    /// Counts a failure of a detached message, if its queue counts failures. After too many failures, the message is
-    /// dead-lettered or parked. Otherwise the message returns after a delay.
+    /// Takes back a detached message that was not processed. The settings of the queue say whether the cause counts as a failure,
+    /// and whether the message waits. After too many failures, the message is dead-lettered or parked.
     /// </summary>
-    /// <param name="delayMs">The delay; null for the retry delay in the queue's settings.</param>
-    public void Fail(Queue queue, ulong position, in Message message, long? delayMs)
+    /// <param name="delayMs">A delay that replaces the retry delay of the queue.</param>
+    public void Fail(Queue queue, ulong position, in Message message, ReturnCause cause, long? delayMs = null)
     {
-        Message failed = message.WithFailures(message.Failures + 1);
-        if (queue.Settings.CountedFailures == FailureCounting.None)
-        {
-            Return(queue, position, message, delayMs ?? 0);
-        }
-        else if (queue.Settings.MaxFailures > 0 && failed.Failures >= queue.Settings.MaxFailures)
+        QueueSettings settings = queue.Settings;
+        Message failed = message.WithFailures(message.Failures + (settings.Counts(cause) ? 1 : 0));
+        if (settings.Counts(cause) && settings.MaxFailures > 0 && failed.Failures >= settings.MaxFailures)
         {
             GiveUp(queue, position, failed, DeathReason.Failures);
+            return;
         }
-        else
-        {
-            Return(queue, position, failed, delayMs ?? RetryDelay.Of(queue.Settings, queue.Id, position, failed.Failures));
-        }
+
+        delayMs ??= settings.Delays(cause) ? RetryDelay.Of(settings, queue.Id, position, Math.Max(1, failed.Failures)) : 0;
+        Return(queue, position, failed, delayMs.Value);
     }
 
     /// <summary>
@@ -256,9 +237,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.TargetGone:
                 Drop(queue, position, message);
                 break;
-
-            // A native queue has this strategy by default. Another queue has asked for it, with x-park-dead-letters.
-            case null when isDiscarded && (queue.IsNative || strategy != DeadLetterStrategy.Park):
+            case null when isDiscarded && strategy != DeadLetterStrategy.Park:
                 Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
                 break;
             case null when message.Reason == DeathReason.Expired:

@@ -183,7 +183,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
-            bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, length, bodyLength).FullQueue is not null;
+            bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, bodyLength).FullQueue is not null;
             ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
             ulong holder = isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0;
             arrivals.Add(queue, message, origin, group, holder, published);
@@ -241,11 +241,18 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// <returns>The refusal of a full queue if no queue may get the message.</returns>
     private RequestResult CheckQueues(in Publish publish)
     {
+        if (publish.IsStrict
+            && publish is { Priority: > 0 } or { TimeToLiveMs: not null } or { DelayMs: > 0, IsDelayByExchange: false }
+            && _targets.Count > 0 && _targets.TrueForAll(queue => queue.IsStream))
+        {
+            return new RequestResult { Refusal = Refusal.IdleOption };
+        }
+
         int kept = 0;
         for (int i = 0; i < _targets.Count; i++)
         {
             Queue queue = _targets[i];
-            RequestResult full = space.CheckQueue(queue, publish.Content.EncodedBytes, publish.Content.Body.Length);
+            RequestResult full = space.CheckQueue(queue, publish.Content.Body.Length, publish.IsStrict);
             queue.Refused += full.FullQueue is null ? 0 : 1;
             if (full.FullQueue is not null && (!publish.MayBePartial || queue.Settings.AllOrNone))
             {

@@ -99,9 +99,6 @@ internal sealed class Purging(
         }
 
         scope.Change(queue);
-
-        // A purge restarts a quorum queue's alternation between high and normal priority, even if the purge finds no message.
-        queue.PriorityTurn = treatment is Treatment.Purge or Treatment.PurgeWithParked ? (byte)0 : queue.PriorityTurn;
         below = below == 0 ? queue.NextSequence : below;
         int count = 0;
         for (int seen = 0; TryGetNext(queue, below, treatment, ref from, out StoredMessage stored); seen++)
@@ -145,7 +142,6 @@ internal sealed class Purging(
         {
             QueueCounters counters = queue.Counters;
             moves.Remove(queue, stored.Position, stored.Message, counters with { Purged = counters.Purged + 1 });
-            queue.PriorityTurn = 0;
         }
 
         return true;
@@ -197,15 +193,15 @@ internal sealed class Purging(
     };
 
     /// <summary>
-    /// Finds the next message that a purge removes. In a classic or quorum queue, waiting dead letters are not purged, because in
-    /// RabbitMQ a dead letter has already left its queue.
+    /// Finds the next message that a purge removes. Waiting dead letters are not purged, because in RabbitMQ a dead letter has
+    /// already left its queue.
     /// </summary>
     private static bool TryGetWaiting(Queue queue, ulong from, bool includesParked, out StoredMessage stored)
     {
         bool found = queue.Messages.TryGetReadyFrom(from, out stored);
         for (ulong holder = Holder.Delayed; holder <= Holder.Retried; holder++)
         {
-            bool isPurged = holder == Holder.Parked ? includesParked : holder < Holder.DeadLetter || queue.IsNative;
+            bool isPurged = holder == Holder.Parked ? includesParked : holder < Holder.DeadLetter;
             if (isPurged && queue.Messages.TryGetFirstOf(holder, from, out StoredMessage held)
                 && (!found || held.Position < stored.Position))
             {

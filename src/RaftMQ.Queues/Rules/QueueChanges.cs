@@ -13,7 +13,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 {
     public RequestResult Execute(in DeclareQueue declare)
     {
-        if (Check(declare) is { Refusal: not Refusal.None } refused)
+        if (Check(declare, out SettingLayers layers) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
@@ -25,19 +25,16 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
             // Copy the name, so that it does not keep the whole entry in memory.
             var name = new QueueName(declare.Queue.Utf8.ToArray(), declare.Queue.VirtualHost);
             VirtualHostState host = state.VirtualHosts.Find(name.VirtualHost)!;
-            queue = new Queue(state.Memory, host, state.Queues.FreeId, name, OwnerOf(declare))
+            queue = new Queue(state.Memory, host, state.Queues.FreeId, name, OwnerOf(declare), layers)
             {
-                Declaration = declare.Declaration,
-                Settings = declare.Settings,
                 OwningUser = declare.OwningUser,
             };
             state.Queues.NextId = queue.Id + 1;
-            scope.Work += state.Policies.Apply(queue);
             state.Queues.Add(queue);
             queue.Host.Counters.QueuesCreated++;
         }
 
-        if (queue is { HadConsumer: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
+        if (queue is { HadConsumer: true, Settings.AutoDelete: true })
         {
             queue.KeptUntilMs = state.NowMs + EngineLimits.SubscribeGraceMs;
         }
@@ -81,24 +78,16 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         Queue queue = state.Queues.Find(change.Queue)!;
-        if (CheckFixed(change.Changes, queue.Settings.Type) is { } isFixed)
-        {
-            return isFixed;
-        }
-
-        QueueDeclaration declared = queue.Declaration.With(change.Changes, queue.Policy, queue.OperatorPolicy);
-
-        // Count the work twice for each changed setting, because applying the setting evaluates up to two trial declarations.
-        scope.Work += Work.Definition + (2 * change.Changes.Count * (Work.Definition + declared.WorkToRead));
-        int bytes = QueueTable.MemoryBytesOf(queue.Name, declared) - QueueTable.MemoryBytesOf(queue.Name, queue.Declaration);
+        SettingLayers layers = queue.Layers.With(change.Changes, change.Removed);
+        scope.Work += Work.Definition + ((layers.Overrides.Count + change.Removed.Count) * Work.Message);
+        int bytes = QueueTable.MemoryBytesOf(queue.Name, layers) - QueueTable.MemoryBytesOf(queue.Name, queue.Layers);
         if (state.CheckMemory(queue.Host, bytes, Growth.Definition) is { Refusal: not Refusal.None } tooLarge)
         {
             return tooLarge;
         }
 
-        queue.UsedAtMs = change.Changes.IsEmpty ? state.NowMs : queue.UsedAtMs;
-        state.Queues.Declare(queue, declared);
-        PolicyTable.Change(queue, queue.Policy, queue.OperatorPolicy, state.NowMs);
+        queue.UsedAtMs = change.IsEmpty ? state.NowMs : queue.UsedAtMs;
+        state.Queues.Override(queue, layers, state.NowMs);
         scope.Change(queue);
         return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }
@@ -164,58 +153,55 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return default;
     }
 
-    private static RequestResult? CheckFixed(SettingChanges changes, QueueType type) =>
-        EffectiveSettings.FirstFixed(changes, type) is not QueueSetting.None and var setting
-            ? new RequestResult { Refusal = Refusal.FixedSetting, Setting = setting }
-            : null;
-
-    private RequestResult Check(in DeclareQueue declare)
+    /// <param name="layers">The layers that a new queue gets.</param>
+    private RequestResult Check(in DeclareQueue declare, out SettingLayers layers)
     {
-        scope.Work += declare.Declaration.WorkToRead;
+        scope.Work += declare.Declaration.WorkToRead + (declare.Overrides.Count * Work.Message);
+        layers = new SettingLayers(declare.Declaration).With(declare.Overrides);
         if (!declare.Queue.IsValid || !state.VirtualHosts.Exists(declare.Queue.VirtualHost))
         {
             return new RequestResult { Refusal = declare.Queue.IsValid ? Refusal.NoSuchVirtualHost : Refusal.InvalidName };
         }
 
-        // The faults of a declaration with arguments are in MustExist.
-        if (declare.Declaration is { Durable: null } own && CheckFixed(own.Changes, own.Type) is { } isFixed)
+        if (state.Queues.Find(declare.Queue) is { } queue)
         {
-            return isFixed;
+            return Compare(declare, queue);
         }
 
-        if (state.Queues.Find(declare.Queue) is not { } queue)
+        long steps = 0;
+        layers = state.Policies.Apply(declare.Queue, layers, ref steps);
+        scope.Work += steps;
+        VirtualHostState host = state.VirtualHosts.Find(declare.Queue.VirtualHost)!;
+        return declare.MustExist ? new RequestResult { Refusal = Refusal.NoSuchQueue }
+            : state.CheckDefinition(host, Resource.Queues, 1, QueueTable.MemoryBytesOf(declare.Queue, layers));
+    }
+
+    /// <summary>Checks that an existing queue is what a declaration asks for.</summary>
+    private RequestResult Compare(in DeclareQueue declare, Queue queue)
+    {
+        if (declare.MustBeNew || queue.Owner != OwnerOf(declare))
         {
-            VirtualHostState host = state.VirtualHosts.Find(declare.Queue.VirtualHost)!;
-            return declare.MustExist ? new RequestResult { Refusal = Refusal.NoSuchQueue }
-                : state.CheckDefinition(host, Resource.Queues, 1, QueueTable.MemoryBytesOf(declare.Queue, declare.Declaration));
+            return new RequestResult { Refusal = declare.MustBeNew ? Refusal.QueueExists : Refusal.Locked };
         }
 
-        if (declare.MustBeNew)
+        (QueueDeclaration current, QueueDeclaration received) = (queue.Layers.Declaration, declare.Declaration);
+        scope.Work += current.WorkToRead;
+        if (received.HasPresets ? current.Type != received.Type : current.Difference(received) is not null)
         {
-            return new RequestResult { Refusal = Refusal.QueueExists };
+            return new RequestResult { Refusal = Refusal.SettingsDiffer };
         }
 
-        if (queue.Owner != OwnerOf(declare))
+        // An override still counts if an operator policy caps it.
+        QueueSettings uncapped = queue.Layers.Overrides.ApplyTo(queue.Settings);
+        foreach ((SettingRow row, _) in declare.Overrides.Values)
         {
-            return new RequestResult { Refusal = Refusal.Locked };
+            if (!declare.Overrides.AgreesWith(uncapped, row.Setting))
+            {
+                return new() { Refusal = Refusal.SettingsDiffer, Setting = row.Setting, Limit = row.Get(uncapped) ?? -1 };
+            }
         }
 
-        scope.Work += queue.Declaration.WorkToRead;
-        if (queue.Declaration.Durable is not null && declare.Declaration.Durable is not null)
-        {
-            bool isEquivalent = queue.Declaration.Difference(declare.Declaration) is null;
-            return isEquivalent ? default : new RequestResult { Refusal = Refusal.SettingsDiffer };
-        }
-
-        (QueueSettings current, QueueSettings received) = (queue.Declaration.AsNative, declare.Declaration.AsNative);
-        QueueSetting different = current.FirstDifference(received);
-        bool isSame = different == QueueSetting.None || queue.Settings.FirstDifference(received) == QueueSetting.None;
-        return isSame ? default : new RequestResult
-        {
-            Refusal = Refusal.SettingsDiffer,
-            Setting = different,
-            Limit = current[different] ?? -1,
-        };
+        return default;
     }
 
     private RequestResult Check(in DeleteQueue delete)

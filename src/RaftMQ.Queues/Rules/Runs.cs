@@ -26,7 +26,7 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
         if (state.Runs.FindRun(end.Run) is { HasEnded: false } run)
         {
             state.Runs.Set(run with { HasEnded = true });
-            EndSessions(Holder.Of(end.Run, 0), Holder.Of(end.Run, uint.MaxValue), ConsumerEnding.Closed);
+            EndSessions(Holder.Of(end.Run, 0), Holder.Of(end.Run, uint.MaxValue));
         }
 
         return default;
@@ -36,15 +36,15 @@ internal sealed class Runs(EngineState state, RequestScope scope, Subscribing su
     {
         scope.EndsSessions = true;
         ulong session = Holder.Of(scope.Run, end.Session);
-        EndSessions(session, session, end.Lost ? ConsumerEnding.Lost : ConsumerEnding.Closed);
+        EndSessions(session, session);
         return default;
     }
 
-    private void EndSessions(ulong first, ulong last, ConsumerEnding ending)
+    private void EndSessions(ulong first, ulong last)
     {
         foreach (Consumer consumer in state.Consumers.OfSessions(first, last))
         {
-            subscribing.End(consumer, ending, withNode: first != last);
+            subscribing.End(consumer, withNode: first != last);
         }
 
         while (state.Queues.FirstOwnedFrom(first) is { } queue && queue.Owner <= last)

@@ -57,7 +57,7 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
         }
         else if (settle.Outcome == SettleOutcome.Close && !Holder.IsReceive(stored.Holder))
         {
-            subscribing.End(state.Consumers.Find(stored.Holder)!, ConsumerEnding.Closed);
+            subscribing.End(state.Consumers.Find(stored.Holder)!);
         }
         else
         {
@@ -108,16 +108,16 @@ internal sealed class Settling(EngineState state, RequestScope scope, MessageMov
                 moves.GiveUp(queue, position, returned, DeathReason.Rejected, isDiscarded);
                 break;
             case SettleOutcome.Fail:
-                moves.Fail(queue, position, returned, settle.DelayMs);
+                moves.Fail(queue, position, returned, ReturnCause.Failed, settle.DelayMs);
                 break;
-            case SettleOutcome.Requeue:
-                moves.Fail(queue, position, returned, queue.Settings.CountedFailures == FailureCounting.Failures ? 0 : null);
+            case SettleOutcome.Nack:
+                moves.Fail(queue, position, returned, ReturnCause.Nacked);
                 break;
-            case SettleOutcome.Release or SettleOutcome.Close:
-                moves.Release(queue, position, returned, settle.DelayMs);
+            case SettleOutcome.Close:
+                moves.Fail(queue, position, returned, ReturnCause.Disconnected);
                 break;
             default:
-                moves.Return(queue, position, returned);
+                moves.Return(queue, position, returned, settle.DelayMs ?? 0);
                 break;
         }
     }

@@ -42,10 +42,11 @@ internal sealed class Space(EngineState state)
     public static bool DeadLettersRefused(Queue queue) =>
         queue.Settings is { Overflow: QueueOverflow.RejectAndDeadLetter, DeadLetters: not null };
 
-    /// <summary>Checks whether the limits of a queue admit a message with the given content length and body length.</summary>
-    public RequestResult CheckQueue(Queue queue, long length, long bodyLength)
+    /// <summary>Checks whether the limits of a queue admit a message with a body of this length.</summary>
+    /// <param name="isStrict">See <see cref="Operations.Publish.IsStrict"/>.</param>
+    public RequestResult CheckQueue(Queue queue, long bodyLength, bool isStrict = false)
     {
-        if ((queue.IsNative || queue.IsStream) && queue.SizeOf(length, bodyLength) > queue.Settings.MaxBytes)
+        if ((isStrict || queue.IsStream) && bodyLength > queue.Settings.MaxBytes)
         {
             return Full(queue, Refusal.MessageTooLarge, QueueSetting.MaxBytes);
         }
@@ -54,7 +55,7 @@ internal sealed class Space(EngineState state)
         (long messages, long bytes) = _planned.Count == 0 ? default : _planned.GetValueOrDefault(queue);
         QueueSetting limit = !queue.Rejects ? QueueSetting.None
             : queue.Settings.Type == QueueType.Quorum ? queue.ExceededLimit(messages, bytes)
-            : queue.ExceededLimit(messages + 1, bytes + queue.SizeOf(length, bodyLength));
+            : queue.ExceededLimit(messages + 1, bytes + bodyLength);
         return limit == QueueSetting.None ? default : Full(queue, Refusal.QueueFull, limit);
     }
 
@@ -82,18 +83,18 @@ internal sealed class Space(EngineState state)
 
     /// <summary>Whether a queue is within its limits with one more message, whatever its overflow mode.</summary>
     public static bool HasSpaceFor(Queue queue, in Message message) =>
-        queue.ExceededLimit(1, queue.SizeOf(message.Length, message.BodyLength)) == QueueSetting.None;
+        queue.ExceededLimit(1, message.BodyLength) == QueueSetting.None;
 
     /// <summary>Counts a message that a transaction will add to a queue, or remove.</summary>
-    /// <param name="messages">1 for an added message, −1 for a removed message. In a classic or quorum queue, a settled message
-    /// frees no space.</param>
+    /// <param name="messages">1 for an added message, −1 for a removed message. A delivered message does not count towards
+    /// the limits of its queue, so settling it frees no space there.</param>
     /// <param name="length">The length of the message's content.</param>
     /// <param name="countsBody">Whether the bytes also count for the virtual host.</param>
     public void Plan(Queue queue, int messages, long length, long bodyLength, bool countsBody)
     {
         (long Messages, long Bytes) planned = _planned.GetValueOrDefault(queue);
-        int inQueue = queue.IsNative ? messages : Math.Max(messages, 0);
-        _planned[queue] = (planned.Messages + inQueue, planned.Bytes + (inQueue * queue.SizeOf(length, bodyLength)));
+        int inQueue = Math.Max(messages, 0);
+        _planned[queue] = (planned.Messages + inQueue, planned.Bytes + (inQueue * bodyLength));
         _plannedInAll = (_plannedInAll.Messages + messages, _plannedInAll.Bytes + (countsBody ? messages * length : 0));
     }
 

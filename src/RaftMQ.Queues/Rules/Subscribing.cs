@@ -83,7 +83,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         Consumer consumer = state.Consumers.Find(Holder.Of(scope.Run, cancel.Consumer))!;
         if (cancel.ReturnHeld)
         {
-            End(consumer, ConsumerEnding.Closed);
+            End(consumer);
             return default;
         }
 
@@ -92,18 +92,11 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         return default;
     }
 
-    /// <summary>
-    /// Ends a consumer. Its messages return when its queue is served. If the consumer has already ended, the first reason for the
-    /// end is kept.
-    /// </summary>
+    /// <summary>Ends a consumer. Its messages return when its queue is served.</summary>
     /// <param name="withNode">Whether the consumer ends because the run of its node has ended.</param>
-    public void End(Consumer consumer, ConsumerEnding ending, bool withNode = false)
+    public void End(Consumer consumer, bool withNode = false)
     {
-        if (consumer.Ending == ConsumerEnding.None)
-        {
-            consumer.Ending = ending;
-        }
-
+        consumer.HasEnded = true;
         Changed(consumer, withNode);
     }
 
@@ -154,7 +147,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
         {
             queue.Active = queue.Active == consumer ? state.Consumers.Find(queue.Consumers.First) : queue.Active;
             queue.UsedAtMs = state.NowMs;
-            queue.IsAbandoned |= queue is { Active: null, Settings: { AutoDelete: true, Type: not QueueType.Native } }
+            queue.IsAbandoned |= queue is { Active: null, Settings.AutoDelete: true }
                 && !(withNode && queue.KeptUntilMs > state.NowMs);
         }
 

@@ -150,7 +150,7 @@ internal sealed class TimeSteps(
         else
         {
             // The receipt stays valid: the holder may still accept the message until it is delivered again.
-            moves.Fail(queue, held.Position, message.Returned(Message.Flag.Redelivered), delayMs: null);
+            moves.Fail(queue, held.Position, message.Returned(Message.Flag.Redelivered), ReturnCause.Failed);
         }
     }
 }

@@ -3,148 +3,221 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues;
 
-/// <summary>
-/// Derives the effective settings of a queue, which all rules read, from its declaration and policies (docs/decisions/0035).
-/// </summary>
-public static class EffectiveSettings
+/// <summary>The layer that has given a setting its value, from the lowest to the highest.</summary>
+public enum SettingOrigin
 {
-    private static readonly QueueSettings Classic = DefaultsOf(QueueType.Classic, defaults => defaults.Classic);
-    private static readonly QueueSettings Quorum = DefaultsOf(QueueType.Quorum, defaults => defaults.Quorum);
-    private static readonly QueueSettings Stream = Classic with { Type = QueueType.Stream };
+    /// <summary>The default of the queue's type.</summary>
+    Default,
 
-    /// <summary>The settings of a queue without arguments and policies.</summary>
-    public static QueueSettings DefaultsOf(QueueType type) => type == QueueType.Classic ? Classic
-        : type == QueueType.Quorum ? Quorum
-        : type == QueueType.Stream ? Stream
-        : QueueSettings.Default;
+    /// <summary>See <see cref="SettingTable.Presets"/>.</summary>
+    Preset,
 
-    /// <summary>The settings of a queue under the policies that apply to it.</summary>
-    public static QueueSettings Of(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy) =>
-        policy is null && operatorPolicy is null ? queue.Settings : Merge(queue, policy, operatorPolicy);
+    /// <summary>An argument or a flag of the declaration.</summary>
+    Argument,
 
-    /// <summary>The keys of a policy and an operator policy together, as RabbitMQ shows them for a queue.</summary>
-    public static FieldTable DefinitionOf(Policy? policy, Policy? operatorPolicy)
+    /// <summary>The policy of the queue.</summary>
+    Policy,
+
+    /// <summary>See <see cref="SettingLayers.Overrides"/>.</summary>
+    Override,
+
+    /// <summary>The operator policy of the queue.</summary>
+    OperatorPolicy,
+}
+
+/// <summary>Everything that decides the settings of a queue.</summary>
+public sealed record SettingLayers(QueueDeclaration Declaration)
+{
+    /// <summary>The values that were set above the declaration and the policy. Never modify this object.</summary>
+    public SettingChanges Overrides { get; init; } = SettingChanges.None;
+
+    /// <summary>The policy that applies to the queue, if any.</summary>
+    public Policy? Policy { get; init; }
+
+    /// <summary>The operator policy that applies to the queue, if any.</summary>
+    public Policy? OperatorPolicy { get; init; }
+
+    /// <summary>These layers with more overrides, or fewer. A setting that the type of the queue lacks is not stored.</summary>
+    public SettingLayers With(SettingChanges overrides, IReadOnlyList<QueueSetting>? removed = null) => this with
     {
-        Dictionary<string, Field> fields = RabbitKey.Index(policy?.Definition ?? default);
-        foreach ((string name, Field field) in RabbitKey.Index(operatorPolicy?.Definition ?? default))
+        Overrides = Overrides.Then(overrides, row => row.IsOf(Declaration.Type) && removed?.Contains(row.Setting) != true),
+    };
+
+    /// <summary>Computes the effective settings. Queues with only a declaration share the result.</summary>
+    public QueueSettings ToSettings() => this is { Overrides.IsEmpty: true, Policy: null, OperatorPolicy: null }
+        ? Declaration.Settings
+        : new EffectiveSettings(this).Values;
+
+    /// <summary>The keys of both policies together, as RabbitMQ shows them for a queue.</summary>
+    public FieldTable ToPolicyDefinition()
+    {
+        Dictionary<string, Field> fields = RabbitKey.Index(Policy?.Definition ?? default);
+        foreach ((string name, Field field) in RabbitKey.Index(OperatorPolicy?.Definition ?? default))
         {
             (RabbitKey key, SettingRow? row) = SettingTable.Keys.First(each => each.Key.Name == name);
+            row = key == SettingTable.RetryMin || key == SettingTable.RetryMax ? SettingTable.Of(QueueSetting.TimeToLiveMs) : row;
             bool keeps = row is { IsLimit: true } && fields.TryGetValue(name, out Field first)
-                && row.Lower(key.Values.Read(KeyValues.Of(field)), key.Values.Read(KeyValues.Of(first)))
-                    != key.Values.Read(KeyValues.Of(field));
+                && row.IsLower(key.Values.Read(KeyValues.Of(first)), key.Values.Read(KeyValues.Of(field)));
             fields[name] = keeps ? fields[name] : field;
         }
 
         return FieldTable.Join(fields.Values);
     }
+}
 
-    /// <summary>Like <see cref="Of"/>, but bypasses the settings that the declaration has cached.</summary>
-    internal static QueueSettings Merge(QueueDeclaration queue, Policy? policy, Policy? operatorPolicy)
+/// <summary>The effective settings of a queue, and the origin of each: a pure function (docs/decisions/0035).</summary>
+public sealed class EffectiveSettings
+{
+    private const long ConsumerTimeoutMs = 30 * 60_000;
+
+    private static readonly QueueSettings Classic = new();
+    private static readonly QueueSettings Stream = new() { Type = QueueType.Stream, ConsumerTimeoutMs = ConsumerTimeoutMs };
+    private static readonly QueueSettings Quorum = Stream with { Type = QueueType.Quorum, MaxFailures = 21 };
+
+    private readonly SettingOrigin[] _origins = new SettingOrigin[SettingTable.Rows.Length + 1];
+    private readonly SettingLayers _layers;
+
+    /// <summary>What RabbitMQ would ignore among the arguments and policy keys, each with the reason.</summary>
+    private readonly List<string> _ignored = [];
+
+    /// <summary>Applies the layers, from the lowest to the highest.</summary>
+    public EffectiveSettings(SettingLayers layers)
     {
-        (QueueType type, SettingChanges own) = (queue.Type, queue.Own);
-        var merged = new SettingChanges();
-        foreach (SettingRow row in SettingTable.Rows)
+        (_layers, Values) = (layers, DefaultsOf(layers.Declaration.Type));
+        Apply(layers.Declaration.HasPresets ? SettingTable.Presets : null, SettingOrigin.Preset);
+        QueueSettings preset = Values;
+        MergeArgumentsAndPolicies();
+        if (Values.Type == QueueType.Quorum)
         {
-            if (MayVary(row, type) && TryMerge(row, queue, policy, operatorPolicy, out long? value))
-            {
-                merged.Put(row.Setting, value);
-            }
+            TranslateDelayedRetry();
+            IgnoreAsRabbitMq(preset);
         }
 
-        if (type == QueueType.Stream)
-        {
-            return merged.ApplyTo(Stream);
-        }
-
-        // RabbitMQ merges the exchange and the routing key separately.
-        DeadLetterTarget? target = own.DeadLetters ?? policy?.Settings.DeadLetters;
-        if (type != QueueType.Native && target is { RoutingKey: null } && policy?.DeadLetterRoutingKey is { } routingKey)
-        {
-            target = target with { RoutingKey = routingKey };
-        }
-
-        // If no overflow mode is set, the default depends on the API that set the length limit. With /v1, a full queue refuses
-        // publishes. With RabbitMQ's APIs, a full queue drops old messages.
-        bool refusesByDefault = HasLimit(queue.Changes)
-            || (policy?.Kind == PolicyKind.Native && HasLimit(policy.Settings.Where(setting => !own.Names(setting))))
-            || (type == QueueType.Native && !HasLimit(policy?.Settings) && !HasLimit(operatorPolicy?.Settings));
-        long overflow = merged.TryGet(QueueSetting.Overflow, out long? named) ? named!.Value
-            : refusesByDefault ? (long)QueueOverflow.Reject
-            : SettingTable.DropHead;
-        merged.Put(QueueSetting.Overflow, (long)OverflowOf(overflow, type, hasTarget: target is not null));
-        QueueSettings settings = merged.SetDeadLetters(target).ApplyTo(DefaultsOf(type));
-
-        if (settings is { Type: QueueType.Quorum, DeadLetterStrategy: DeadLetterStrategy.AtLeastOnce }
-            && (settings.Overflow != QueueOverflow.Reject || target is null))
-        {
-            settings = settings with { DeadLetterStrategy = DeadLetterStrategy.AtMostOnce };
-        }
-
-        bool needsFailures = settings is { Type: QueueType.Classic } and ({ MaxFailures: > 0 } or { RetryDelayMs: > 0 });
-        return needsFailures && !merged.Names(QueueSetting.CountedFailures)
-            ? settings with { CountedFailures = FailureCounting.AllReturns }
-            : settings;
+        Apply(layers.Overrides, SettingOrigin.Override);
+        Apply(
+            layers.OperatorPolicy?.Keys.Settings, SettingOrigin.OperatorPolicy,
+            (row, cap) => row.IsLimit && (OriginOf(row.Setting) == SettingOrigin.Default || row.IsLower(cap, row.Get(Values))));
+        Values = OriginOf(QueueSetting.MaxParked) == SettingOrigin.Default ? Values : Values with { LimitsApplyToParked = false };
     }
 
-    /// <summary>The first setting that the changes would alter, although its value is fixed for this type; or none.</summary>
-    public static QueueSetting FirstFixed(SettingChanges changes, QueueType type)
-    {
-        SettingChanges ofFixed = changes.Where(setting => !MayVary(SettingTable.Of(setting), type));
-        return ofFixed.IsEmpty ? QueueSetting.None : DefaultsOf(type).FirstDifference(ofFixed.ApplyTo(DefaultsOf(type)));
-    }
+    /// <summary>The value of each setting.</summary>
+    public QueueSettings Values { get; private set; }
 
-    internal static bool HasLimit(SettingChanges? settings) => settings is not null
-        && ((settings.TryGet(QueueSetting.MaxMessages, out long? messages) && messages is not null)
-            || (settings.TryGet(QueueSetting.MaxBytes, out long? bytes) && bytes is not null));
+    /// <summary>The arguments and settings that cannot act, in words for the user.</summary>
+    public IEnumerable<string> Idle =>
+    [
+        .. _layers.Declaration.ArgumentsWithoutEffect(),
+        .. _ignored,
+        .. SettingTable.Rows.Where(IsIdle).Select(row => $"{row.Name} (it needs {row.Needs!.Value.What})"),
+    ];
 
-    internal static bool IsRetention(QueueSetting setting, QueueType type) =>
-        type == QueueType.Stream && setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes;
+    /// <summary>The settings of a queue that has nothing but its type.</summary>
+    public static QueueSettings DefaultsOf(QueueType type) =>
+        type == QueueType.Classic ? Classic : type == QueueType.Quorum ? Quorum : Stream;
 
-    private static bool MayVary(SettingRow row, QueueType type) =>
-        type == QueueType.Stream ? row.IsOfStreams : row.Setting != QueueSetting.Stream;
-
-    /// <returns>False if neither the queue nor a policy sets the value.</returns>
-    private static bool TryMerge(
-        SettingRow row, QueueDeclaration queue, Policy? policy, Policy? operatorPolicy, out long? value)
-    {
-        (long? ofPolicy, long? ofOperator) = (null, null);
-        bool isOwn = queue.Own.TryGet(row.Setting, out value);
-        bool isInPolicy = policy?.Settings.TryGet(row.Setting, out ofPolicy) == true;
-        bool isInOperator = operatorPolicy?.Settings.TryGet(row.Setting, out ofOperator) == true;
-
-        // A policy of /v1 does not override a value that the queue sets itself.
-        isInPolicy &= !isOwn || policy?.Kind != PolicyKind.Native;
-
-        // In RabbitMQ, the retention of a policy replaces the argument of a stream, even if the policy keeps more. A value of /v1
-        // is not replaced, so that an operator can always free space.
-        isOwn &= !isInPolicy || !IsRetention(row.Setting, queue.Type) || queue.Changes.Names(row.Setting);
-        if (row.IsLimit)
-        {
-            value = !isInPolicy ? value : isOwn ? row.Lower(value, ofPolicy) : ofPolicy;
-            value = !isInOperator ? value : isOwn || isInPolicy ? row.Lower(value, ofOperator) : ofOperator;
-        }
-        else if (!isOwn || (row.Merge == SettingMerge.PolicyInQuorumQueue && queue.Type == QueueType.Quorum))
-        {
-            value = isInOperator ? ofOperator : isInPolicy ? ofPolicy : value;
-        }
-
-        return isOwn || isInPolicy || isInOperator;
-    }
+    /// <summary>The layer that has given the setting its value.</summary>
+    public SettingOrigin OriginOf(QueueSetting setting) => _origins[(int)setting];
 
     /// <summary>
-    /// Translates an overflow mode to the mode that a queue of this type uses. A quorum queue does not support
-    /// <c>reject-publish-dlx</c>, and drops its head instead.
+    /// The first of some overrides that cannot act: the type of the queue lacks the setting, or the value needs another setting.
+    /// Null if all can act.
     /// </summary>
-    private static QueueOverflow OverflowOf(long mode, QueueType type, bool hasTarget) => (mode, type) switch
+    public SettingRow? FirstIdleOf(SettingChanges overrides) => SettingTable.Rows.FirstOrDefault(row =>
+        overrides.Names(row.Setting) && (row.IsOf(Values.Type) ? IsIdle(row) : !overrides.AgreesWith(Values, row.Setting)));
+
+    private bool IsIdle(SettingRow row) => row.Needs?.IsMissing(Values) == true;
+
+    private static long? Lowest(IEnumerable<KeySettings?> layers, Func<KeySettings, long?> get) =>
+        layers.OfType<KeySettings>().Min(get);
+
+    private void MergeArgumentsAndPolicies()
     {
-        (SettingTable.DropHead, _) or ((long)QueueOverflow.RejectAndDeadLetter, QueueType.Quorum) =>
-            hasTarget ? QueueOverflow.DeadLetterOldest : QueueOverflow.DropOldest,
-        ((long)QueueOverflow.RejectAndDeadLetter, QueueType.Classic) when !hasTarget => QueueOverflow.Reject,
-        _ => (QueueOverflow)mode,
+        Apply(_layers.Declaration.Keys.Settings, SettingOrigin.Argument);
+        Apply(_layers.Policy?.Keys.Settings, SettingOrigin.Policy, WinsAsPolicy);
+        Apply(
+            _layers.OperatorPolicy?.Keys.Settings, SettingOrigin.OperatorPolicy,
+            (row, value) => !row.IsLimit && WinsAsPolicy(row, value));
+
+        // RabbitMQ merges the exchange and the routing key of the dead letters separately.
+        if (Values.DeadLetters is { RoutingKey: null } target && _layers.Policy?.Keys.DeadLetterRoutingKey is { } routingKey)
+        {
+            Values = Values with { DeadLetters = target with { RoutingKey = routingKey } };
+        }
+    }
+
+    /// <summary>Whether the value of a policy replaces the present value, as in RabbitMQ.</summary>
+    private bool WinsAsPolicy(SettingRow row, long? value) => (OriginOf(row.Setting), Values.Type) switch
+    {
+        (not SettingOrigin.Argument, _) => true,
+
+        // The retention of a policy wins even if it keeps more.
+        (_, QueueType.Stream) when row.Setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes => true,
+        (_, QueueType.Quorum) when row.Merge == SettingMerge.PolicyInQuorumQueue => true,
+        _ => row.IsLimit && row.IsLower(value, row.Get(Values)),
     };
 
-    private static QueueSettings DefaultsOf(QueueType type, Func<(long Classic, long Quorum), long> choose) =>
-        SettingTable.Rows.Aggregate(
-            new QueueSettings { Type = type },
-            (settings, row) => row.Defaults is { } defaults ? row.With(settings, choose(defaults)) : settings);
+    /// <summary>Expresses the delayed retry of RabbitMQ 4.3 in the settings of the one retry delay.</summary>
+    private void TranslateDelayedRetry()
+    {
+        KeySettings?[] layers = [_layers.Declaration.Keys, _layers.Policy?.Keys, _layers.OperatorPolicy?.Keys];
+        (long? minMs, long? maxMs) = (Lowest(layers, keys => keys.RetryMinMs), Lowest(layers, keys => keys.RetryMaxMs));
+        SettingOrigin ofType = OriginOf(QueueSetting.DelayedReturns);
+        if (minMs is null || Values.DelayedReturns is DelayedReturns.AllButDisconnects or DelayedReturns.Disabled)
+        {
+            bool isIdle = (minMs ?? maxMs) is not null && Values.DelayedReturns != DelayedReturns.Disabled;
+            _ignored.AddRange(isIdle ? ["delayed-retry-min or -max (they need a type and a minimum)"] : []);
+            return;
+        }
+
+        SettingOrigin ofMin = OriginOfLowest(keys => keys.RetryMinMs == minMs);
+        SettingOrigin ofMax = maxMs is null ? ofMin : OriginOfLowest(keys => keys.RetryMaxMs == maxMs);
+        Set(QueueSetting.RetryDelayMs, minMs, ofMin);
+        Set(QueueSetting.MaxRetryDelayMs, maxMs ?? minMs, ofMax);
+        Set(QueueSetting.RetryFactor, null, ofType);
+
+        // Only a program for RabbitMQ 4.3 sets these keys, and 4.3 does not count basic.nack.
+        if (OriginOf(QueueSetting.CountedFailures) == SettingOrigin.Default)
+        {
+            Set(QueueSetting.CountedFailures, (long)FailureCounting.AllButNacks, ofType);
+        }
+
+        SettingOrigin OriginOfLowest(Predicate<KeySettings> hasIt) =>
+            ((SettingOrigin[])[SettingOrigin.Argument, SettingOrigin.Policy, SettingOrigin.OperatorPolicy])
+                [Array.FindIndex(layers, keys => keys is not null && hasIt(keys))];
+    }
+
+    /// <summary>A quorum queue of RabbitMQ accepts two values that it does not obey. They count as not set.</summary>
+    private void IgnoreAsRabbitMq(QueueSettings preset)
+    {
+        SettingOrigin below = _layers.Declaration.HasPresets ? SettingOrigin.Preset : SettingOrigin.Default;
+        if (Values.Overflow == QueueOverflow.RejectAndDeadLetter)
+        {
+            Set(QueueSetting.Overflow, (long)preset.Overflow, below);
+            _ignored.Add("reject-publish-dlx (it needs a classic queue)");
+        }
+
+        if (Values is { DeadLetterStrategy: DeadLetterStrategy.AtLeastOnce, Overflow: not QueueOverflow.Reject })
+        {
+            Set(QueueSetting.DeadLetterStrategy, (long)preset.DeadLetterStrategy, below);
+            _ignored.Add("at-least-once (it needs the overflow reject-publish)");
+        }
+    }
+
+    private void Apply(SettingChanges? layer, SettingOrigin origin, Func<SettingRow, long?, bool>? wins = null)
+    {
+        foreach ((SettingRow row, long? value) in layer?.Values ?? [])
+        {
+            if (row.IsOf(Values.Type) && wins?.Invoke(row, value) != false)
+            {
+                Set(row.Setting, value, origin);
+                Values = row.Setting == QueueSetting.DeadLetters ? Values with { DeadLetters = layer!.DeadLetters } : Values;
+            }
+        }
+    }
+
+    private void Set(QueueSetting setting, long? value, SettingOrigin origin)
+    {
+        _origins[(int)setting] = origin;
+        Values = Values[setting] == value ? Values : SettingTable.Of(setting).With(Values, value);
+    }
 }

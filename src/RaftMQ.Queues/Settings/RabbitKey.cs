@@ -11,9 +11,6 @@ public enum Targets
     /// <summary>No queue and no exchange.</summary>
     None = 0,
 
-    /// <summary>Queues of <see cref="QueueType.Native"/>.</summary>
-    Native = 1 << QueueType.Native,
-
     /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
     Classic = 1 << QueueType.Classic,
 
@@ -24,13 +21,13 @@ public enum Targets
     Stream = 1 << QueueType.Stream,
 
     /// <summary>All queues except streams.</summary>
-    Queues = Native | Classic | Quorum,
+    Queues = Classic | Quorum,
 
     /// <summary>Queues of all types, including streams.</summary>
     AllQueues = Queues | Stream,
 
     /// <summary>Exchanges of all types.</summary>
-    Exchanges = 16,
+    Exchanges = 8,
 }
 
 /// <summary>Where a <see cref="RabbitKey"/> may be written.</summary>
@@ -46,7 +43,7 @@ public enum KeyUse
     /// <summary>In an operator policy.</summary>
     OperatorKey = 4,
 
-    /// <summary>Only in imported policies, because RabbitMQ 4 has removed the key.</summary>
+    /// <summary>RabbitMQ 4 removed this key. Only imports accept it.</summary>
     Removed = 8,
 
     /// <summary>RabbitMQ does not know the key.</summary>
@@ -56,28 +53,28 @@ public enum KeyUse
     /// A second declaration of a queue may have another value, as in RabbitMQ. The first value stays in effect.
     /// </summary>
     NotCompared = 32,
+
+    /// <summary>A queue type that lacks the argument ignores it. Without this flag, the type refuses it.</summary>
+    IgnoredByOtherTypes = 64,
 }
 
 /// <summary>An argument of a queue, or a key of a policy, as RabbitMQ clients write it.</summary>
 /// <param name="Name">The key in a policy.</param>
 /// <param name="Use">Where the key may be written.</param>
 /// <param name="Values">The values that the key accepts.</param>
-/// <param name="Types">The RabbitMQ queue types that accept the argument. The other types refuse it.</param>
+/// <param name="Types">The queue types that have the argument.</param>
 public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Targets Types = Targets.Queues)
 {
     /// <summary>The name of the argument.</summary>
     public string Argument { get; } = "x-" + Name;
 
-    /// <summary>The RabbitMQ queue types that a policy with this key can apply to. Other types ignore the whole policy.</summary>
+    /// <summary>The queue types that a policy with this key can apply to. Other types ignore the whole policy.</summary>
     public Targets PolicyTypes { get; init; } = Types;
 
-    /// <summary>
-    /// Whether a queue of this type can have the argument. A native queue has the classic and the quorum arguments.
-    /// </summary>
-    internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument)
-        && (type == QueueType.Native ? Types != Targets.Stream : Types.HasFlag(TargetOf(type)));
+    /// <summary>The flag of a queue type.</summary>
+    public static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
 
-    internal static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
+    internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument) && Types.HasFlag(TargetOf(type));
 
     /// <summary>The fields of a table by name. If a name occurs twice, the first field wins.</summary>
     internal static Dictionary<string, Field> Index(FieldTable table)
@@ -90,62 +87,47 @@ public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Target
 
         return fields;
     }
+}
 
+/// <summary>What the arguments of a queue, or the keys of a policy, set.</summary>
+/// <param name="DeadLetterRoutingKey">Kept apart, because the exchange for it may come from another layer.</param>
+/// <param name="RetryMinMs">The value of <see cref="SettingTable.RetryMin"/>.</param>
+/// <param name="RetryMaxMs">The value of <see cref="SettingTable.RetryMax"/>.</param>
+internal sealed record KeySettings(SettingChanges Settings, Utf8Text? DeadLetterRoutingKey, long? RetryMinMs, long? RetryMaxMs)
+{
     /// <summary>
     /// Translates fields to settings. If two keys set the same setting, the later key wins. If that setting is a limit, the lower
     /// value wins instead.
     /// </summary>
     /// <param name="find">Returns the field of a key, if the table has the field and its value is allowed.</param>
-    internal static SettingChanges Read(Func<RabbitKey, Field?> find)
+    public static KeySettings Read(Func<RabbitKey, Field?> find)
     {
         var settings = new SettingChanges();
         foreach ((RabbitKey key, SettingRow? row) in SettingTable.Keys)
         {
-            if (row is { Setting: not QueueSetting.DeadLetters } && find(key) is { } field)
+            if (row is { Setting: not QueueSetting.DeadLetters } && find(key) is not null)
             {
-                // A value above the range is too high for any queue to reach, so capping it is safe.
-                long? value = key.Values.Read(KeyValues.Of(field));
-                value = value > row.Range.Max && row.Words.IsEmpty ? row.Range.Max : value;
-                bool isSecondLimit = settings.TryGet(row.Setting, out long? first) && row.IsLimit;
-                settings.Put(row.Setting, isSecondLimit ? row.Lower(first, value) : value);
+                long? value = NumberOf(key, row.Range.Max);
+                bool losesToFirst = settings.TryGet(row.Setting, out long? first) && row.IsLimit && !row.IsLower(value, first);
+                settings.Set(row.Setting, losesToFirst ? first : value);
             }
         }
 
         Utf8Text? routingKey = TextOf(find(SettingTable.DeadLetterRoutingKey));
-        return TextOf(find(SettingTable.DeadLetterExchange)) is { } exchange
-            ? settings.SetDeadLetters(new DeadLetterTarget(exchange, routingKey))
-            : settings;
+        if (TextOf(find(SettingTable.DeadLetterExchange)) is { } exchange)
+        {
+            settings.SetDeadLetters(new(exchange, routingKey));
+        }
+
+        const long MaxMs = EngineLimits.MaxDelayMs;
+        return new(settings, routingKey, NumberOf(SettingTable.RetryMin, MaxMs), NumberOf(SettingTable.RetryMax, MaxMs));
+
+        // A value above the range is too high for any queue to reach, so capping it is safe.
+        long? NumberOf(RabbitKey key, long max) =>
+            find(key) is { } field && key.Values.Read(KeyValues.Of(field)) is { } value ? Math.Min(value, max) : null;
     }
 
-    /// <summary>Translates settings to the keys of one queue type. Values that no key can express are left out.</summary>
-    internal static IEnumerable<(RabbitKey Key, object Value)> Write(SettingChanges settings, QueueType type)
-    {
-        foreach (SettingRow row in SettingTable.Rows)
-        {
-            if (settings.TryGet(row.Setting, out long? value) && value is { } number)
-            {
-                bool dropsHead = row.Setting == QueueSetting.Overflow
-                    && (QueueOverflow)number is QueueOverflow.DropOldest or QueueOverflow.DeadLetterOldest;
-                number = dropsHead ? SettingTable.DropHead : number;
-                if (row.Keys.FirstOrDefault(key => key.IsArgumentOf(type) && key.Values.Write(number) is not null) is { } key)
-                {
-                    yield return (key, key.Values.Write(number)!);
-                }
-            }
-        }
-
-        if (settings.DeadLetters is { } target)
-        {
-            yield return (SettingTable.DeadLetterExchange, target.Exchange.ToString());
-        }
-
-        if (settings.DeadLetters?.RoutingKey is { } routingKey)
-        {
-            yield return (SettingTable.DeadLetterRoutingKey, routingKey.ToString());
-        }
-    }
-
-    internal static Utf8Text? TextOf(Field? field) => field is { } found ? new Utf8Text(found.Value) : null;
+    public static Utf8Text? TextOf(Field? field) => field is { } found ? new Utf8Text(found.Value) : null;
 }
 
 /// <summary>The values of a <see cref="RabbitKey"/>, and their translation to the value of a setting.</summary>

@@ -2,13 +2,13 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.Settings;
 
-/// <summary>New values for some settings of a queue. The other settings stay as they are.</summary>
-public sealed class SettingChanges
+/// <summary>Values for some settings of a queue: one layer of <see cref="SettingLayers"/>, or new overrides.</summary>
+public sealed class SettingChanges : IEquatable<SettingChanges>
 {
+    /// <summary>The dead-letter target is no number. If it is named, it has the value null here.</summary>
     private readonly NumberedValues _values;
-    private bool _namesDeadLetters;
 
-    /// <summary>No change.</summary>
+    /// <summary>No values yet.</summary>
     public SettingChanges()
         : this([])
     {
@@ -16,21 +16,31 @@ public sealed class SettingChanges
 
     private SettingChanges(NumberedValues values) => _values = values;
 
-    /// <summary>Whether this object changes no setting.</summary>
-    public bool IsEmpty => _values.Count == 0 && !_namesDeadLetters;
+    /// <summary>Whether this object names no setting.</summary>
+    public bool IsEmpty => _values.Count == 0;
 
-    /// <summary>The new dead-letter target; null if the target is removed or stays unchanged.</summary>
+    /// <summary>The dead-letter target; null if there is none, or if this object does not name it.</summary>
     public DeadLetterTarget? DeadLetters { get; private set; }
 
-    /// <summary>The number of settings that this object changes.</summary>
-    internal int Count => _values.Count + (_namesDeadLetters ? 1 : 0);
+    /// <summary>The settings that this object names, with their values, in the order of the table.</summary>
+    public IEnumerable<(SettingRow Row, long? Value)> Values =>
+        _values.Select(pair => (SettingTable.Of((QueueSetting)pair.Key), pair.Value));
 
-    /// <summary>The changes that turn the defaults of the queue type into these settings.</summary>
+    /// <summary>A shared object without values. Never modify it.</summary>
+    internal static SettingChanges None { get; } = new();
+
+    internal int Count => _values.Count;
+
+    /// <summary>The bytes of the names in the dead-letter target.</summary>
+    internal int TextBytes =>
+        DeadLetters is { } target ? target.Exchange.Bytes.Length + (target.RoutingKey?.Bytes.Length ?? 0) : 0;
+
+    /// <summary>The overrides that give these settings to a queue of their type with the presets.</summary>
     public static SettingChanges To(QueueSettings settings)
     {
         var changes = new SettingChanges();
-        QueueSettings defaults = EffectiveSettings.DefaultsOf(settings.Type);
-        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Get(settings) != row.Get(defaults)))
+        QueueSettings presets = QueueDeclaration.WithPresets(settings.Type).Settings;
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Get(settings) != row.Get(presets)))
         {
             changes.Set(row.Setting, row.Get(settings));
         }
@@ -38,7 +48,7 @@ public sealed class SettingChanges
         return settings.DeadLetters is null ? changes : changes.SetDeadLetters(settings.DeadLetters);
     }
 
-    /// <summary>Changes one setting, and returns this object.</summary>
+    /// <summary>Sets one value, and returns this object.</summary>
     /// <param name="setting">Any setting except the dead-letter target.</param>
     /// <param name="value">Encoded as <see cref="SettingRow"/> describes.</param>
     /// <exception cref="ArgumentOutOfRangeException">The row of the setting does not allow the value.</exception>
@@ -48,105 +58,66 @@ public sealed class SettingChanges
         return this;
     }
 
-    /// <summary>Changes the dead-letter target, and returns this object. Null removes the target.</summary>
+    /// <summary>Sets the dead-letter target, and returns this object. Null means no target.</summary>
     public SettingChanges SetDeadLetters(DeadLetterTarget? target)
     {
-        (_namesDeadLetters, DeadLetters) = (true, target);
-        return this;
+        DeadLetters = target;
+        return Set(QueueSetting.DeadLetters, null);
     }
 
-    /// <summary>Whether a setting is among the changes.</summary>
-    public bool Names(QueueSetting setting) =>
-        setting == QueueSetting.DeadLetters ? _namesDeadLetters : _values.ContainsKey((byte)setting);
+    /// <summary>Whether this object has a value for a setting.</summary>
+    public bool Names(QueueSetting setting) => _values.ContainsKey((byte)setting);
 
-    /// <summary>The new values, for logs and tests.</summary>
-    public override string ToString() => string.Join(
-        ", ",
-        _values
-            .Select(pair => $"{(QueueSetting)pair.Key} = {pair.Value}")
-            .Concat(_namesDeadLetters ? [$"DeadLetters = {DeadLetters}"] : []));
+    /// <summary>Whether a setting that this object names has the same value in the settings.</summary>
+    public bool AgreesWith(QueueSettings settings, QueueSetting setting) =>
+        setting == QueueSetting.DeadLetters ? DeadLetters == settings.DeadLetters : _values[(byte)setting] == settings[setting];
 
-    /// <summary>
-    /// Applies the changes. Returns the same object if nothing changes, so that most queues share their defaults.
-    /// </summary>
-    public QueueSettings ApplyTo(QueueSettings settings)
-    {
-        foreach ((byte number, long? value) in _values)
-        {
-            SettingRow row = SettingTable.Of((QueueSetting)number);
-            settings = row.Get(settings) == value ? settings : row.With(settings, value);
-        }
+    /// <summary>Returns the settings with these values.</summary>
+    public QueueSettings ApplyTo(QueueSettings settings) => Values.Aggregate(
+        Names(QueueSetting.DeadLetters) ? settings with { DeadLetters = DeadLetters } : settings,
+        (changed, each) => each.Row.With(changed, each.Value));
 
-        return _namesDeadLetters && settings.DeadLetters != DeadLetters ? settings with { DeadLetters = DeadLetters } : settings;
-    }
+    /// <inheritdoc/>
+    public bool Equals(SettingChanges? other) =>
+        other is not null && DeadLetters == other.DeadLetters && _values.SequenceEqual(other._values);
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => Equals(obj as SettingChanges);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Count;
+
+    /// <summary>The values, for logs and tests.</summary>
+    public override string ToString() => string.Join(", ", Values.Select(each =>
+        $"{each.Row.Setting} = {(each.Row.Setting == QueueSetting.DeadLetters ? DeadLetters : (object?)each.Value)}"));
 
     internal bool TryGet(QueueSetting setting, out long? value) => _values.TryGetValue((byte)setting, out value);
 
-    /// <summary>
-    /// Sets a value without checking its range. The value may be <see cref="SettingTable.DropHead"/>, which is never encoded.
-    /// </summary>
-    internal void Put(QueueSetting setting, long? value) => _values[(byte)setting] = value;
-
-    /// <summary>A new object with these changes, followed by the later changes.</summary>
-    internal SettingChanges Then(SettingChanges later)
+    /// <summary>A new object with these values, then the later ones, as far as they pass a filter.</summary>
+    internal SettingChanges Then(SettingChanges later, Func<SettingRow, bool> keeps)
     {
-        SettingChanges both = Where((_, _) => true, _namesDeadLetters);
-        foreach ((byte number, long? value) in later._values)
+        var both = new SettingChanges();
+        foreach ((SettingRow row, long? value) in Values.Concat(later.Values).Where(each => keeps(each.Row)))
         {
-            both._values[number] = value;
+            both._values[(byte)row.Setting] = value;
         }
 
-        return later._namesDeadLetters ? both.SetDeadLetters(later.DeadLetters) : both;
-    }
-
-    /// <summary>A new object with the changes that pass a filter.</summary>
-    internal SettingChanges Where(Func<QueueSetting, bool> keeps) =>
-        Where((setting, _) => keeps(setting), _namesDeadLetters && keeps(QueueSetting.DeadLetters));
-
-    /// <summary>A copy without the changes that remove a limit, so that a policy can set those limits.</summary>
-    internal SettingChanges WithoutNulls(QueueType type) =>
-        Where((setting, value) => (value ?? EffectiveSettings.DefaultsOf(type)[setting]) is not null, DeadLetters is not null);
-
-    /// <summary>
-    /// Adapts settings of <c>/v1</c> for RabbitMQ clients. In RabbitMQ, a full queue drops old messages by default. So if the
-    /// queue refuses publishes instead, the result states the overflow mode explicitly.
-    /// </summary>
-    internal SettingChanges ForRabbitMq()
-    {
-        SettingChanges changes = Where(setting => setting != QueueSetting.Overflow);
-        long mode = _values.GetValueOrDefault((byte)QueueSetting.Overflow) ?? (long)QueueOverflow.Reject;
-        return EffectiveSettings.HasLimit(this)
-            && (QueueOverflow)mode is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter
-            ? changes.Set(QueueSetting.Overflow, mode)
-            : changes;
+        both.DeadLetters = !both.Names(QueueSetting.DeadLetters) ? null
+            : (later.Names(QueueSetting.DeadLetters) ? later : this).DeadLetters;
+        return both.IsEmpty ? None : both;
     }
 
     internal void Write(PayloadWriter writer)
     {
         _values.Write(writer);
-        writer.Flag(_namesDeadLetters);
-        if (_namesDeadLetters)
-        {
-            writer.Flag(DeadLetters is not null);
-            DeadLetters?.Write(writer);
-        }
+        writer.Flag(DeadLetters is not null);
+        DeadLetters?.Write(writer);
     }
 
     internal static SettingChanges Read(ref PayloadReader reader)
     {
         var changes = new SettingChanges(
             NumberedValues.Read(ref reader, number => QueueSettings.RangeOf((QueueSetting)number)));
-        return reader.Flag() ? changes.SetDeadLetters(reader.Flag() ? DeadLetterTarget.Read(ref reader) : null) : changes;
-    }
-
-    private SettingChanges Where(Func<QueueSetting, long?, bool> keeps, bool keepsDeadLetters)
-    {
-        var changes = new SettingChanges();
-        foreach ((byte number, long? value) in _values.Where(pair => keeps((QueueSetting)pair.Key, pair.Value)))
-        {
-            changes._values[number] = value;
-        }
-
-        return keepsDeadLetters ? changes.SetDeadLetters(DeadLetters) : changes;
+        return reader.Flag() ? changes.SetDeadLetters(DeadLetterTarget.Read(ref reader)) : changes;
     }
 }

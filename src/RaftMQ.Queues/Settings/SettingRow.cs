@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace RaftMQ.Queues;
 
-/// <summary>Which value wins if a queue and a policy of the management API both set the same setting.</summary>
+/// <summary>Which value wins if an argument and a policy both set the same setting.</summary>
 public enum SettingMerge
 {
-    /// <summary>The value of the queue.</summary>
-    Queue,
+    /// <summary>The value of the argument.</summary>
+    Argument,
 
     /// <summary>The lower value. Null means no limit, so it counts as the highest value.</summary>
     Lower,
@@ -14,14 +14,14 @@ public enum SettingMerge
     /// <summary>The lower value. 0 means no limit, so it counts as the highest value.</summary>
     LowerAboveZero,
 
-    /// <summary>The value of the policy in a quorum queue, and the value of the queue in the other types.</summary>
+    /// <summary>The value of the policy in a quorum queue, and that of the argument in the other types.</summary>
     PolicyInQuorumQueue,
 }
 
 /// <summary>
 /// One setting of a queue. The value is always a number: 0 or 1 for a flag, and an index into <see cref="Words"/> for a choice.
 /// </summary>
-/// <param name="Range">The allowed values. Empty for the dead-letter target, which is not a number.</param>
+/// <param name="Range">The allowed values. Only null for the dead-letter target, which is not a number.</param>
 /// <param name="Get">Reads the value.</param>
 /// <param name="With">Returns a copy of the given settings in which this setting has a new value.</param>
 public sealed record SettingRow(
@@ -36,19 +36,17 @@ public sealed record SettingRow(
     /// <summary>The names of the values, if the setting is a choice.</summary>
     public ImmutableArray<string> Words { get; init; } = [];
 
-    /// <summary>
-    /// The defaults of RabbitMQ's queue types; null if they equal the value in <see cref="QueueSettings.Default"/>.
-    /// </summary>
-    public (long Classic, long Quorum)? Defaults { get; init; }
+    /// <summary>The queue types that have the setting. The other types keep its default.</summary>
+    public Targets Types { get; init; } = Targets.Queues;
 
-    /// <summary>Which value wins if both the queue and a policy have one.</summary>
+    /// <summary>Another setting without which some values cannot act, and the test for such a value.</summary>
+    public (string What, Func<QueueSettings, bool> IsMissing)? Needs { get; init; }
+
+    /// <summary>Which value wins if both an argument and a policy have one.</summary>
     public SettingMerge Merge { get; init; }
 
     /// <summary>The arguments and policy keys for this setting.</summary>
     public ImmutableArray<RabbitKey> Keys { get; init; } = [];
-
-    /// <summary>Whether a stream may have the setting. A stream has fixed values for all other settings.</summary>
-    public bool IsOfStreams => Keys.Any(key => key.Types.HasFlag(Targets.Stream)) || Setting == QueueSetting.MaxMessages;
 
     /// <summary>Whether the setting is a boolean.</summary>
     public bool IsFlag => Words.IsEmpty && Range is { Min: 0, Max: 1 };
@@ -56,8 +54,11 @@ public sealed record SettingRow(
     /// <summary>Whether the setting is a limit, so that the lowest value wins.</summary>
     internal bool IsLimit => Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
 
-    /// <summary>The stricter of two limits.</summary>
-    internal long? Lower(long? one, long? other) => IsNoLimit(one) || (!IsNoLimit(other) && other < one) ? other : one;
+    /// <summary>Whether queues of a type have the setting.</summary>
+    public bool IsOf(QueueType type) => Types.HasFlag(RabbitKey.TargetOf(type));
+
+    /// <summary>Whether a limit is stricter than another one.</summary>
+    internal bool IsLower(long? one, long? other) => !IsNoLimit(one) && (IsNoLimit(other) || one < other);
 
     private bool IsNoLimit(long? value) => value is null || (value == 0 && Merge == SettingMerge.LowerAboveZero);
 }

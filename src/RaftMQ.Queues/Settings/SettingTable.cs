@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.KeyUse;
 using static RaftMQ.Queues.KeyValues;
 
@@ -32,7 +33,7 @@ public enum QueueSetting : byte
     ConsumerTimeoutMs = 20,
     MaxPerGroup = 21,
     GroupByRoutingKey = 22,
-    Stream = 23,
+    DelayedReturns = 23,
 }
 
 #pragma warning restore CS1591
@@ -43,12 +44,6 @@ public enum QueueSetting : byte
 /// </summary>
 public static class SettingTable
 {
-    /// <summary>
-    /// The value for RabbitMQ's overflow mode <c>drop-head</c>. The value is translated to a <see cref="QueueOverflow"/> later,
-    /// because the result depends on whether the queue has a dead-letter target.
-    /// </summary>
-    internal const long DropHead = 4;
-
     internal static readonly RabbitKey DeadLetterExchange = new("dead-letter-exchange", Argument | PolicyKey, Name);
     internal static readonly RabbitKey DeadLetterRoutingKey = new("dead-letter-routing-key", Argument | PolicyKey, Name);
     internal static readonly RabbitKey AlternateExchange = new("alternate-exchange", PolicyKey, Name, Targets.AllQueues);
@@ -57,8 +52,16 @@ public static class SettingTable
     internal static readonly RabbitKey FilterSize =
         new("stream-filter-size-bytes", PolicyKey, Number(16, 255), Targets.AllQueues);
 
+    /// <summary>The delays of RabbitMQ 4.3. They have no row, because they act only with <c>delayed-retry-type</c>.</summary>
+    internal static readonly RabbitKey RetryMin = new("delayed-retry-min", Since43, Number(1), Targets.Quorum);
+
+    internal static readonly RabbitKey RetryMax = new("delayed-retry-max", Since43, Number(1), Targets.Quorum);
+
+    private const KeyUse Since43 = Everywhere | IgnoredByOtherTypes;
     private const KeyUse Own = Argument | PolicyKey | Extension;
     private const KeyUse Everywhere = Argument | PolicyKey | OperatorKey;
+
+    private const string Target = "a dead-letter queue or exchange";
 
     private static readonly ValueRange Time = new(0, EngineLimits.MaxDelayMs);
     private static readonly ValueRange TimeOrNull = Time with { MayBeNull = true };
@@ -73,7 +76,6 @@ public static class SettingTable
         new(QueueSetting.MaxFailures, new(0, Message.MaxFailures), s => s.MaxFailures, (s, v) => s with { MaxFailures = (int)v! })
         {
             Help = "A message that has failed this often is parked, or becomes a dead letter. 0 means never.",
-            Defaults = (Classic: 0, Quorum: 21),
             Merge = SettingMerge.LowerAboveZero,
             Keys =
             [
@@ -84,12 +86,12 @@ public static class SettingTable
         new(QueueSetting.RetryDelayMs, Time, s => s.RetryDelayMs, (s, v) => s with { RetryDelayMs = (long)v! })
         {
             Help = "The delay after the first failure. 0 means no delay after any failure.",
-            Defaults = (Classic: 0, Quorum: 0),
             Keys = [new("retry-delay", Own, Number(0, Time.Max))],
         },
-        new(QueueSetting.RetryFactor, new(1, 10), s => s.RetryFactor, (s, v) => s with { RetryFactor = (int)v! })
+        new(QueueSetting.RetryFactor, new(1, 10, MayBeNull: true), s => s.RetryFactor,
+            (s, v) => s with { RetryFactor = (int?)v })
         {
-            Help = "Each further failure multiplies the delay by this.",
+            Help = "Each further failure multiplies the delay by this. Without a factor, each one adds the first delay.",
             Keys = [new("retry-factor", Own, Number(1, 10))],
         },
         new(QueueSetting.MaxRetryDelayMs, Time, s => s.MaxRetryDelayMs, (s, v) => s with { MaxRetryDelayMs = (long)v! })
@@ -99,7 +101,8 @@ public static class SettingTable
         },
         new(QueueSetting.TimeToLiveMs, TimeOrNull, s => s.TimeToLiveMs, (s, v) => s with { TimeToLiveMs = v })
         {
-            Help = "A message that has waited longer expires.",
+            Help = "A message that has waited longer expires. Except in a stream, a change applies only to new messages.",
+            Types = Targets.AllQueues,
             Merge = SettingMerge.Lower,
             Keys = [new("message-ttl", Everywhere, Duration(0)), new("max-age", Argument | PolicyKey, Age, Targets.Stream)],
         },
@@ -107,6 +110,7 @@ public static class SettingTable
             (s, v) => s with { MaxPriority = (int)v! })
         {
             Help = "The highest priority of a message. Higher priorities count as this one.",
+            Types = Targets.Classic,
 
             // In RabbitMQ, x-max-priority 0 still gives two priorities.
             Keys =
@@ -135,51 +139,51 @@ public static class SettingTable
             (s, v) => s with { DeduplicationWindowMs = (long)v! })
         {
             Help = "How long the deduplication id of a message is remembered. 0 means not at all.",
+            Types = Targets.AllQueues,
             Keys = [new("deduplication-window", Own, Number(0, Time.Max), Targets.AllQueues)],
         },
         new(QueueSetting.MaxMessages, Limit, s => s.MaxMessages, (s, v) => s with { MaxMessages = v })
         {
             Help = "How many messages may wait.",
+            Types = Targets.AllQueues,
             Merge = SettingMerge.Lower,
             Keys = [new("max-length", Everywhere, Number(0))],
         },
         new(QueueSetting.MaxBytes, Limit, s => s.MaxBytes, (s, v) => s with { MaxBytes = v })
         {
-            Help = "How many bytes the waiting messages may have together.",
+            Help = "How many bytes the bodies of the waiting messages may have together.",
+            Types = Targets.AllQueues,
             Merge = SettingMerge.Lower,
             Keys = [new("max-length-bytes", Everywhere, Number(0), Targets.AllQueues)],
         },
-        new(QueueSetting.Overflow, new(0, 3), s => (long)s.Overflow, (s, v) => s with { Overflow = (QueueOverflow)v! })
+        new(QueueSetting.Overflow, new(0, 2), s => (long)s.Overflow, (s, v) => s with { Overflow = (QueueOverflow)v! })
         {
-            Help = "What a full queue does.",
-            Words = ["reject", "drop-oldest", "dead-letter-oldest", "reject-and-dead-letter"],
-            Defaults = (Classic: (long)QueueOverflow.DropOldest, Quorum: (long)QueueOverflow.DropOldest),
+            Help = "What a full queue does. A message that it drops goes to the dead-letter target, if there is one.",
+            Words = ["reject", "drop-oldest", "reject-and-dead-letter"],
+            Needs = (Target, s => s is { Overflow: QueueOverflow.RejectAndDeadLetter, DeadLetters: null }),
             Merge = SettingMerge.PolicyInQuorumQueue,
-            Keys = [new("overflow", Everywhere, Words("reject-publish", null, null, "reject-publish-dlx", "drop-head"))],
+            Keys = [new("overflow", Everywhere, Words("reject-publish", "drop-head", "reject-publish-dlx"))],
         },
-        new(QueueSetting.DeadLetters, ValueRange.Empty, _ => null, (s, _) => s)
+        new(QueueSetting.DeadLetters, ValueRange.Empty with { MayBeNull = true }, _ => null, (s, _) => s)
         {
             Help = "Where messages go that have failed too often, were rejected, have expired, or were pushed out.",
             Keys = [DeadLetterExchange, DeadLetterRoutingKey],
         },
-        new(QueueSetting.CountedFailures, new(0, 2), s => (long)s.CountedFailures,
+        new(QueueSetting.CountedFailures, Bit, s => (long)s.CountedFailures,
             (s, v) => s with { CountedFailures = (FailureCounting)v! })
         {
-            Help = "Which returns of a delivered message count as failures.",
-            Words = ["failures", "all-returns", "none"],
-            Defaults = (Classic: (long)FailureCounting.None, Quorum: (long)FailureCounting.AllReturns),
-            Keys = [new("counted-failures", Own, Words("failures", "all-returns", "none"))],
+            Help = "Which returns of a delivered message count as failures. The outcome release never counts.",
+            Words = ["all-returns", "all-but-nacks"],
+            Keys = [new("counted-failures", Own, Words("all-returns", "all-but-nacks"))],
         },
         new(QueueSetting.IsolatePoison, Bit, s => s.IsolatePoison ? 1 : 0, (s, v) => s with { IsolatePoison = v == 1 })
         {
             Help = "A message is delivered alone once it has half of the allowed failures.",
-            Defaults = (Classic: 0, Quorum: 0),
             Keys = [new("isolate-poison", Own, Flag)],
         },
         new(QueueSetting.AllOrNone, Bit, s => s.AllOrNone ? 1 : 0, (s, v) => s with { AllOrNone = v == 1 })
         {
             Help = "If this queue refuses a message because it is full, no other queue gets the message.",
-            Defaults = (Classic: 0, Quorum: 0),
             Keys = [new("all-or-none", Own, Flag)],
         },
         new(QueueSetting.DeadLetterStrategy, new(0, 2), s => (long)s.DeadLetterStrategy,
@@ -187,7 +191,7 @@ public static class SettingTable
         {
             Help = "What happens to a dead letter that has no route, or whose target is full.",
             Words = ["park", "at-most-once", "at-least-once"],
-            Defaults = (Classic: (long)DeadLetterStrategy.AtMostOnce, Quorum: (long)DeadLetterStrategy.AtMostOnce),
+            Needs = (Target, s => s is { DeadLetterStrategy: DeadLetterStrategy.AtLeastOnce, DeadLetters: null }),
             Keys =
             [
                 new("dead-letter-strategy", Argument | PolicyKey, Words(null, "at-most-once", "at-least-once"), Targets.Quorum),
@@ -198,14 +202,13 @@ public static class SettingTable
         new(QueueSetting.MaxParked, Limit, s => s.MaxParked, (s, v) => s with { MaxParked = v })
         {
             Help = "How many messages may be parked. Beyond that, the oldest parked message is dropped.",
-            Defaults = (Classic: 10_000, Quorum: 10_000),
             Merge = SettingMerge.Lower,
             Keys = [new("max-parked", Own | OperatorKey, Number(0))],
         },
         new(QueueSetting.ConsumerTimeoutMs, TimeOrNull, s => s.ConsumerTimeoutMs, (s, v) => s with { ConsumerTimeoutMs = v })
         {
             Help = "The channel of an AMQP client is closed if it leaves a delivery unacknowledged for so long.",
-            Defaults = (Classic: 1_800_000, Quorum: 1_800_000),
+            Types = Targets.AllQueues,
             Merge = SettingMerge.Lower,
             Keys = [new("consumer-timeout", Argument | PolicyKey | NotCompared, ConsumerTimeout, Targets.AllQueues)],
         },
@@ -219,17 +222,35 @@ public static class SettingTable
             (s, v) => s with { GroupByRoutingKey = v == 1 })
         {
             Help = "With maxPerGroup, a message without the header x-group-id has its routing key as its group.",
+            Needs = ("maxPerGroup", s => s is { GroupByRoutingKey: true, MaxPerGroup: 0 }),
             Keys = [new("group-by-routing-key", Own, Flag)],
         },
-        new(QueueSetting.Stream, Bit, s => s.IsStream ? 1 : 0,
-            (s, v) => s with { Type = v == 1 ? QueueType.Stream : s.IsStream ? QueueType.Native : s.Type })
+        new(QueueSetting.DelayedReturns, new(0, 4), s => (long)s.DelayedReturns,
+            (s, v) => s with { DelayedReturns = (DelayedReturns)v! })
         {
-            Help = "Messages stay after they are read, and each reader starts where it likes. Only for a new queue.",
+            Help = "Which returns wait for the retry delay. returned means basic.nack, and failed means all other returns.",
+            Words = ["all-but-disconnects", "disabled", "all", "failed", "returned"],
+            Needs = ("a retry delay", s => s is { DelayedReturns: >= DelayedReturns.All, RetryDelayMs: 0 }),
+            Merge = SettingMerge.PolicyInQuorumQueue,
+            Keys = [new("delayed-retry-type", Since43, Words(null, "disabled", "all", "failed", "returned"), Targets.Quorum)],
         },
     ];
 
     /// <summary>
-    /// The keys of RabbitMQ 4.2 that tune its storage and replication. These keys are validated as in RabbitMQ,
+    /// The values that replace RabbitMQ's defaults in a queue that was created without AMQP's flags and arguments. With them, a
+    /// queue drops no confirmed message. They are part of the log format. Never modify this object.
+    /// </summary>
+    public static SettingChanges Presets { get; } = new SettingChanges()
+        .Set(QueueSetting.MaxFailures, 10)
+        .Set(QueueSetting.RetryDelayMs, 1_000)
+        .Set(QueueSetting.IsolatePoison, 1)
+        .Set(QueueSetting.DeadLetterStrategy, (long)DeadLetterStrategy.Park)
+        .Set(QueueSetting.MaxParked, null)
+        .Set(QueueSetting.Overflow, (long)QueueOverflow.Reject)
+        .Set(QueueSetting.AllOrNone, 1);
+
+    /// <summary>
+    /// The keys of RabbitMQ that tune its storage and replication. These keys are validated as in RabbitMQ,
     /// and they decide which queues a policy applies to. They change no setting.
     /// </summary>
     public static ImmutableArray<RabbitKey> KeysWithoutEffect { get; } =
@@ -245,6 +266,10 @@ public static class SettingTable
         new("stream-max-segment-size-bytes", Argument | PolicyKey, Number(0, 3_000_000_000), Targets.Stream),
         new("initial-cluster-size", Argument | PolicyKey, Number(0) with { ForArgument = Number(1) }, Targets.Stream),
         FilterSize,
+        new("consumer-disconnected-timeout", Argument | PolicyKey | IgnoredByOtherTypes, Number(0), Targets.Quorum)
+        {
+            PolicyTypes = Targets.AllQueues,
+        },
         new("ha-mode", Removed, Any, Targets.Classic),
         new("ha-params", Removed, Any, Targets.Classic),
         new("ha-sync-mode", Removed, Any, Targets.Classic),
@@ -257,7 +282,7 @@ public static class SettingTable
     internal static ImmutableArray<(RabbitKey Key, SettingRow? Row)> Keys { get; } =
     [
         .. Rows.SelectMany(row => row.Keys.Select(key => (key, (SettingRow?)row))),
-        .. KeysWithoutEffect.Add(AlternateExchange).Select(key => (key, (SettingRow?)null)),
+        .. KeysWithoutEffect.AddRange(AlternateExchange, RetryMin, RetryMax).Select(key => (key, (SettingRow?)null)),
     ];
 
     /// <exception cref="IndexOutOfRangeException">There is no such setting.</exception>

@@ -30,11 +30,11 @@ internal struct MessageDifference
         writer.Number(message.FailuresAndFlags);
         writer.Number(message.TimeToLiveMs + 1 ?? 0);
 
-        // Most messages have no priority, and their head (the bytes before the body) is as long as the head of the previous
-        // message. One bit marks this case, and the priority and the head length are not written.
+        // Most messages have the priority of the previous message, and their head (the bytes before the body) is as long.
+        // One bit marks this case, and the priority and the head length are not written.
         long head = HeadLengthOf(message) - HeadLengthOf(_message);
-        int priorities = (message.Priority << PriorityBits) | Position.PriorityOf(position);
-        bool isPlain = head == 0 && priorities == 0;
+        int priorities = PrioritiesOf(position, message);
+        bool isPlain = head == 0 && priorities == PrioritiesOf(_position, _message);
         writer.Number((message.DeliveryCount << 1) | (isPlain ? 0 : 1));
         if (!isPlain)
         {
@@ -56,20 +56,23 @@ internal struct MessageDifference
         long timeToLive = reader.Number(EngineLimits.MaxDelayMs + 1);
         (long deliveryCount, long isUnusual) = Math.DivRem(reader.Number((Message.MaxDeliveryCount << 1) | 1), 2);
         long head = HeadLengthOf(_message) + (isUnusual == 0 ? 0 : reader.SignedNumber());
-        long priorities = isUnusual == 0 ? 0 : reader.Number(ushort.MaxValue);
+        long priorities = isUnusual == 0 ? PrioritiesOf(_position, _message) : reader.Number(ushort.MaxValue);
         reader.Require(
             entry <= Message.MaxEntry
                 && offset is >= 0 and <= Message.MaxSize
                 && body is >= 0 and <= Message.MaxSize
                 && head is >= 0 and <= Message.MaxHeadLength
                 && published is >= 0 and <= Message.MaxTimeMs);
-        byte priority = (byte)(priorities >> PriorityBits);
+        byte? priority = priorities >> PriorityBits == 0 ? null : (byte)((priorities >> PriorityBits) - 1);
         _message = new Message(entry, (uint)offset, (uint)(head + body), (uint)body, priority, published)
             .ExpiringWithin(timeToLive == 0 ? null : timeToLive - 1)
             .Restored((int)deliveryCount, (uint)failuresAndFlags);
         _position = position = Position.Of((byte)priorities, sequence);
         return _message;
     }
+
+    private static int PrioritiesOf(ulong position, in Message message) =>
+        ((message.Priority + 1 ?? 0) << PriorityBits) | Position.PriorityOf(position);
 
     private static long HeadLengthOf(in Message message) => message.Length - message.BodyLength;
 

@@ -1,4 +1,5 @@
 using RaftMQ.Queues.Entries;
+using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Snapshots;
@@ -6,6 +7,8 @@ namespace RaftMQ.Queues.Snapshots;
 /// <summary>The scalars of a <see cref="Queue"/>.</summary>
 internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Declared, ulong Owner, QueueCounters Counters)
 {
+    public SettingChanges Overrides { get; private init; } = SettingChanges.None;
+
     public ulong OwningUser { get; private init; }
 
     public ulong NextSequence { get; private init; }
@@ -25,8 +28,6 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public long DeadLettersDueMs { get; private init; }
 
-    public byte PriorityTurn { get; private init; }
-
     public bool HadConsumer { get; private init; }
 
     public bool IsPaused { get; private init; }
@@ -42,8 +43,9 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public Utf8Text OperatorPolicy { get; private init; }
 
-    public static QueueRecord Of(Queue queue) => new(queue.Id, queue.Name, queue.Declaration, queue.Owner, queue.Counters)
+    public static QueueRecord Of(Queue queue) => new(queue.Id, queue.Name, queue.Layers.Declaration, queue.Owner, queue.Counters)
     {
+        Overrides = queue.Layers.Overrides,
         OwningUser = queue.OwningUser,
         NextSequence = queue.NextSequence,
         Gaps = queue.Gaps,
@@ -53,12 +55,11 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         KeptUntilMs = queue.KeptUntilMs,
         UsedAtMs = queue.UsedAtMs,
         DeadLettersDueMs = queue.DeadLettersDueMs,
-        PriorityTurn = queue.PriorityTurn,
         HadConsumer = queue.HadConsumer,
         IsPaused = queue.IsPaused,
         IsDeleted = queue.IsDeleted,
-        Policy = queue.IsDeleted ? default : queue.Policy?.Name ?? default,
-        OperatorPolicy = queue.IsDeleted ? default : queue.OperatorPolicy?.Name ?? default,
+        Policy = queue.IsDeleted ? default : queue.Layers.Policy?.Name ?? default,
+        OperatorPolicy = queue.IsDeleted ? default : queue.Layers.OperatorPolicy?.Name ?? default,
     };
 
     public void Write(PayloadWriter writer)
@@ -68,6 +69,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         Declared.Write(writer);
         writer.UInt64(Owner);
         Write(writer, Counters);
+        Overrides.Write(writer);
         writer.UInt64(OwningUser);
         writer.UInt64(NextSequence);
         Gaps.Write(writer);
@@ -77,7 +79,6 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         writer.Number(KeptUntilMs);
         writer.Number(UsedAtMs);
         writer.Number(DeadLettersDueMs);
-        writer.Byte(PriorityTurn);
         writer.Flag(HadConsumer);
         writer.Flag(IsPaused);
         writer.Flag(IsDeleted);
@@ -92,6 +93,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
         return new QueueRecord(id, name, declared, reader.UInt64(), ReadCounters(ref reader))
         {
+            Overrides = SettingChanges.Read(ref reader) is { IsEmpty: false } overrides ? overrides : SettingChanges.None,
             OwningUser = reader.UInt64(),
             NextSequence = reader.UInt64(),
             Gaps = OffsetGaps.Read(ref reader),
@@ -101,7 +103,6 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             KeptUntilMs = reader.Number(long.MaxValue),
             UsedAtMs = reader.Number(long.MaxValue),
             DeadLettersDueMs = reader.Number(long.MaxValue),
-            PriorityTurn = reader.Byte(),
             HadConsumer = reader.Flag(),
             IsPaused = reader.Flag(),
             IsDeleted = reader.Flag(),
@@ -114,10 +115,14 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     {
         // Copy the name, so that it does not keep the snapshot in memory.
         var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
-        var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner)
+        var layers = new SettingLayers(Declared)
         {
-            Declaration = Declared,
-            Settings = Declared.Settings,
+            Overrides = Overrides,
+            Policy = state.Policies.Restore(name.VirtualHost, Policy, isOperator: false),
+            OperatorPolicy = state.Policies.Restore(name.VirtualHost, OperatorPolicy, isOperator: true),
+        };
+        return new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner, layers)
+        {
             Counters = Counters,
             OwningUser = OwningUser,
             NextSequence = NextSequence,
@@ -128,15 +133,10 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
             KeptUntilMs = KeptUntilMs,
             UsedAtMs = UsedAtMs,
             DeadLettersDueMs = DeadLettersDueMs,
-            PriorityTurn = PriorityTurn,
             HadConsumer = HadConsumer,
             IsPaused = IsPaused,
             IsDeleted = IsDeleted,
         };
-        PolicyTable.Change(
-            queue, state.Policies.Restore(name.VirtualHost, Policy, isOperator: false),
-            state.Policies.Restore(name.VirtualHost, OperatorPolicy, isOperator: true), UsedAtMs);
-        return queue;
     }
 
     public static void Write(PayloadWriter writer, in QueueCounters counters)

@@ -24,10 +24,8 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxGroupBytes = 10 + 8;
     private const int MaxOffsetBytes = 256 + 9;
 
-    /// <summary>
-    /// The maximum size of the names and the settings of a policy, not counting <see cref="Policy.TextBytes"/>.
-    /// </summary>
-    private const int MaxPolicyBytes = (3 * 256) + 262;
+    /// <summary>The maximum size of a policy without its name and its <see cref="Policy.TextBytes"/>.</summary>
+    private const int MaxPolicyBytes = 24;
 
     /// <summary>
     /// The maximum size of a virtual host: the id, the name, the deletion flag, a limit for each resource, and the lengths of the
@@ -56,7 +54,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + (state.Runs.InOrder.Count * MaxRunBytes)
             + (state.Consumers.Count * ConsumerBytes)
             + (state.VirtualHosts.All.Count * MaxHostBytes) + state.VirtualHosts.TextBytes
-            + (state.Policies.InOrder.Count * MaxPolicyBytes) + state.Policies.TextBytes
+            + (state.Policies.InOrder.Count * (MaxPolicyBytes + state.Policies.MaxNameBytes)) + state.Policies.TextBytes
             + state.Topology.EncodedBytes
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes

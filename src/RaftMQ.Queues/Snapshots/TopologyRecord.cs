@@ -22,7 +22,7 @@ internal sealed class TopologyRecord(EngineState state)
         writer.Number(host.Id);
         writer.Text(host.Name);
         writer.Flag(host.IsDeleted);
-        writer.Number((long)host.DefaultQueueType);
+        writer.Number((long?)host.DefaultQueueType + 1 ?? 0);
         writer.Number(host.Epoch);
         host.Limits.Write(writer);
         writer.String(host.Description);
@@ -34,7 +34,7 @@ internal sealed class TopologyRecord(EngineState state)
         new VirtualHostInfo(reader.SmallNumber(), reader.Text().Copy())
         {
             IsDeleted = reader.Flag(),
-            DefaultQueueType = (QueueType)reader.Number((long)QueueType.Stream),
+            DefaultQueueType = VirtualHostInfo.ReadQueueType(ref reader),
             Epoch = reader.SmallNumber(),
             Limits = ResourceLimits.Read(ref reader),
             Description = reader.String(VirtualHostInfo.MaxDescriptionBytes),

@@ -55,7 +55,8 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
 
     public bool IsCancelled { get; set; }
 
-    public ConsumerEnding Ending { get; set; }
+    /// <summary>Whether the channel, the session or the run has ended, so that the messages return.</summary>
+    public bool HasEnded { get; set; }
 
     /// <summary>How many messages the consumer holds; derived.</summary>
     public int Held { get; set; }
@@ -78,7 +79,7 @@ internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue,
     /// <summary>Sorts consumers by priority, highest first, and then by turn.</summary>
     public Pair TurnOrder => new(Descending, Turn);
 
-    public bool IsSubscribed => !IsCancelled && Ending == ConsumerEnding.None;
+    public bool IsSubscribed => !IsCancelled && !HasEnded;
 
     /// <summary>
     /// Whether the consumer can get a message. The property ignores whether the queue has a single active consumer.

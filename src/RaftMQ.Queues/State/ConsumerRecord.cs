@@ -9,8 +9,8 @@ namespace RaftMQ.Queues.State;
 /// <param name="Since">See <see cref="Consumer.Since"/>.</param>
 /// <param name="User">The tag of the user.</param>
 /// <param name="Turn">The place in the round robin.</param>
-/// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled and metered, 2 for the
-/// ending, and 1 for automatic acknowledgement.</param>
+/// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled, metered, ended and
+/// automatic acknowledgement.</param>
 /// <param name="Queue">The id of the queue. The field has 64 bits so that the struct has no padding bytes, which would be
 /// hashed.</param>
 internal readonly record struct ConsumerRecord(
@@ -20,8 +20,8 @@ internal readonly record struct ConsumerRecord(
     private const int ExclusiveShift = 32;
     private const int CancelledShift = 33;
     private const int MeteredShift = 34;
-    private const int EndingShift = 35;
-    private const int AutoAckShift = 37;
+    private const int EndedShift = 35;
+    private const int AutoAckShift = 36;
 
     public uint Bytes => 0;
 
@@ -36,7 +36,7 @@ internal readonly record struct ConsumerRecord(
             | ((consumer.IsExclusive ? 1UL : 0) << ExclusiveShift)
             | ((consumer.IsCancelled ? 1UL : 0) << CancelledShift)
             | ((consumer.IsMetered ? 1UL : 0) << MeteredShift)
-            | ((ulong)consumer.Ending << EndingShift)
+            | ((consumer.HasEnded ? 1UL : 0) << EndedShift)
             | ((consumer.AutoAck ? 1UL : 0) << AutoAckShift),
         consumer.Queue);
 
@@ -48,7 +48,7 @@ internal readonly record struct ConsumerRecord(
         Rank = (ushort)(Bits >> RankShift),
         IsCancelled = ((Bits >> CancelledShift) & 1) != 0,
         IsMetered = ((Bits >> MeteredShift) & 1) != 0,
-        Ending = (ConsumerEnding)((Bits >> EndingShift) & 3),
+        HasEnded = ((Bits >> EndedShift) & 1) != 0,
         AutoAck = ((Bits >> AutoAckShift) & 1) != 0,
     };
 }

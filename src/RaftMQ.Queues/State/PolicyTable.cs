@@ -2,21 +2,26 @@ using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Queues.State;
 
-/// <summary>The policies and operator policies, in the order in which they are tried.</summary>
+/// <summary>The policies and operator policies.</summary>
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {
     private static readonly Comparer<Policy> Order = Comparer<Policy>.Create(Compare);
 
-    private readonly List<Policy> _policies = [];
-    private readonly PayloadWriter _writer = new();
-
-    /// <summary>The policies by virtual host, so that a queue scans only the policies of its own host; derived.</summary>
-    private readonly Dictionary<uint, Policy[]> _ofHosts = [];
+    private readonly SortedSet<Policy> _all = new(Order);
+    private readonly Dictionary<(uint Host, bool IsOperator, Utf8Text Name), Policy> _byName = [];
 
     /// <summary>
-    /// All policies, the highest priority first. Policies of equal priority are sorted by virtual host and name.
+    /// The policies for each <see cref="Policy.ExactName"/>, in the order in which they are tried; derived. The policies with
+    /// other patterns are under null. So a virtual host can have a policy for each queue, and a name still meets only a few.
     /// </summary>
-    public IReadOnlyList<Policy> InOrder => _policies;
+    private readonly Dictionary<(uint Host, Utf8Text? ExactName), List<Policy>> _candidates = [];
+
+    /// <summary>How many policies have a name of each length.</summary>
+    private readonly int[] _nameLengths = new int[QueueName.MaxBytes + 1];
+    private readonly PayloadWriter _writer = new();
+
+    /// <summary>All policies by virtual host, and then in the order in which they are tried.</summary>
+    public IReadOnlyCollection<Policy> InOrder => _all;
 
     /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
@@ -25,50 +30,20 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     public ulong Hash { get; private set; }
 
     /// <summary>The length of the longest policy name, in bytes.</summary>
-    public int MaxNameBytes { get; private set; }
-
-    /// <summary>
-    /// The first policy and the first operator policy that match a name. Adds the <see cref="Work"/> to <paramref name="steps"/>.
-    /// </summary>
-    public static (Policy? Policy, Policy? Operator) Choose(
-        Policy[] policies, Targets target, ReadOnlySpan<byte> name, ref long steps)
-    {
-        (Policy? found, Policy? ofOperator) = (null, null);
-        steps += Work.Definition + (policies.Length / 16);
-        foreach (Policy policy in policies)
-        {
-            ref Policy? first = ref policy.IsOperator ? ref ofOperator : ref found;
-            first ??= policy.Matches(target, name, ref steps) ? policy : null;
-        }
-
-        return (found, ofOperator);
-    }
-
-    /// <summary>
-    /// Sets the policies and the effective settings of a queue. If the queue's expiry setting changes, the queue counts as used
-    /// now. Otherwise the new setting could delete an idle queue at once.
-    /// </summary>
-    public static void Change(Queue queue, Policy? policy, Policy? operatorPolicy, long nowMs)
-    {
-        long formerExpiryMs = queue.Settings.ExpiresUnusedMs;
-        (queue.Policy, queue.OperatorPolicy) = (policy, operatorPolicy);
-        queue.Settings = EffectiveSettings.Of(queue.Declaration, policy, operatorPolicy);
-        queue.UsedAtMs = queue.Settings.ExpiresUnusedMs == formerExpiryMs ? queue.UsedAtMs : nowMs;
-    }
-
-    /// <summary>The policy of the default exchange. Adds the <see cref="Work"/> to <paramref name="steps"/>.</summary>
-    public Policy? OfDefaultExchange(uint virtualHost, ref long steps) =>
-        Choose(Of(virtualHost), Targets.Exchanges, name: [], ref steps).Policy;
+    public int MaxNameBytes => Math.Max(0, _nameLengths.AsSpan().LastIndexOfAnyExcept(0));
 
     /// <summary>Negative if the first policy is tried before the second.</summary>
     public static int Compare(Policy one, Policy other) =>
-        one.Priority != other.Priority ? other.Priority.CompareTo(one.Priority)
-            : one.VirtualHost != other.VirtualHost ? one.VirtualHost.CompareTo(other.VirtualHost)
-            : one.Name != other.Name ? one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span)
-            : one.IsOperator.CompareTo(other.IsOperator);
+        (one.VirtualHost, other.Priority).CompareTo((other.VirtualHost, one.Priority)) is not 0 and var order ? order
+            : (one.Name.Bytes.Span.SequenceCompareTo(other.Name.Bytes.Span), one.IsOperator).CompareTo((0, other.IsOperator));
 
     public Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
-        Array.Find(Of(virtualHost), policy => policy.Name == name && policy.IsOperator == isOperator);
+        _byName.GetValueOrDefault((virtualHost, isOperator, name));
+
+    /// <summary>The first policy of a virtual host, or null.</summary>
+    public Policy? FirstOf(uint virtualHost) => _all.GetViewBetween(
+        new Policy(virtualHost, default, default, long.MaxValue, default),
+        new Policy(virtualHost, new Utf8Text((byte[])[byte.MaxValue]), default, long.MinValue, default)).Min;
 
     /// <summary>The policy that a snapshot names for a queue or an exchange; null for an empty name.</summary>
     /// <exception cref="FormatException">The policy does not exist.</exception>
@@ -76,58 +51,99 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         : Find(virtualHost, name, isOperator)
             ?? throw new FormatException("the snapshot of the queues is damaged: a policy is missing");
 
-    /// <summary>The policies that a virtual host would have after <see cref="Replace"/>.</summary>
-    public Policy[] After(uint virtualHost, Policy? former, Policy? policy)
+    /// <summary>The most steps of <see cref="Work"/> that matching a name against the patterns of a virtual host takes.</summary>
+    public long MaxWorkToMatch(uint virtualHost) => CandidatesOf(virtualHost, null).Sum(each => (long)each.MaxWorkToMatch);
+
+    /// <summary>The first policy that matches a name. Adds the <see cref="Work"/> to <paramref name="steps"/>.</summary>
+    /// <param name="after">The search leaves out this policy and all earlier ones.</param>
+    /// <param name="best">A policy that is known to match. It is the result, unless an earlier one matches.</param>
+    public Policy? Choose(
+        uint virtualHost, bool isOperator, Targets target, Utf8Text name, ref long steps,
+        Policy? after = null, Policy? best = null)
     {
-        List<Policy> policies = [.. Of(virtualHost)];
-        Swap(policies, former, policy);
-        return [.. policies];
+        foreach (List<Policy> candidates in (List<Policy>[])[CandidatesOf(virtualHost, name), CandidatesOf(virtualHost, null)])
+        {
+            int found = after is null ? -1 : candidates.BinarySearch(after, Order);
+            foreach (Policy each in candidates.Skip(found < 0 ? ~found : found + 1))
+            {
+                if (best is not null && Compare(each, best) >= 0)
+                {
+                    break;
+                }
+
+                steps++;
+                best = each.IsOperator == isOperator && each.Matches(target, name, ref steps) ? each : best;
+            }
+        }
+
+        return best;
     }
 
-    /// <summary>Adds a policy whose name is new in its virtual host.</summary>
-    public void Add(Policy policy) => Replace(null, policy);
+    /// <summary>The policy of the default exchange. Adds the <see cref="Work"/> to <paramref name="steps"/>.</summary>
+    public Policy? OfDefaultExchange(uint virtualHost, ref long steps) =>
+        Choose(virtualHost, isOperator: false, Targets.Exchanges, name: default, ref steps);
 
-    /// <summary>Adds, replaces or removes a policy. Queues and exchanges stay as they are.</summary>
-    public void Replace(Policy? former, Policy? policy)
+    /// <summary>Adds the policies that apply to a new queue. Adds the <see cref="Work"/> to <paramref name="steps"/>.</summary>
+    public SettingLayers Apply(QueueName queue, SettingLayers layers, ref long steps)
     {
-        uint host = (policy ?? former)!.VirtualHost;
-        _ofHosts[host] = After(host, former, policy);
-        Swap(_policies, former, policy);
-        Count(former, -1);
-        Count(policy, 1);
-        FindLongestName();
-    }
-
-    public void RemoveAllOf(uint virtualHost)
-    {
-        Array.ForEach(Of(virtualHost), policy => Count(policy, -1));
-        _policies.RemoveAll(policy => policy.VirtualHost == virtualHost);
-        _ofHosts.Remove(virtualHost);
-        FindLongestName();
-    }
-
-    /// <summary>Gives a new queue its policies and effective settings.</summary>
-    /// <returns>The steps of <see cref="Work"/>.</returns>
-    public long Apply(Queue queue)
-    {
-        long steps = 0;
-        Targets target = RabbitKey.TargetOf(queue.Declaration.Type);
-        (Policy? policy, Policy? operatorPolicy) = Choose(Of(queue.Host.Id), target, queue.Name.Utf8.Span, ref steps);
-        Change(queue, policy, operatorPolicy, queue.UsedAtMs);
-        return steps;
+        (Targets target, var name) = (RabbitKey.TargetOf(layers.Declaration.Type), new Utf8Text(queue.Utf8));
+        return layers with
+        {
+            Policy = Choose(queue.VirtualHost, isOperator: false, target, name, ref steps),
+            OperatorPolicy = Choose(queue.VirtualHost, isOperator: true, target, name, ref steps),
+        };
     }
 
     /// <summary>Gives a new exchange its policy. Call before the exchange is added to the topology.</summary>
     /// <returns>The steps of <see cref="Work"/>.</returns>
     public long Apply(Exchange exchange)
     {
-        long steps = 0;
-        exchange.Policy = Choose(Of(exchange.VirtualHost), Targets.Exchanges, exchange.Name.Bytes.Span, ref steps).Policy;
+        long steps = Work.Definition;
+        exchange.Policy = Choose(exchange.VirtualHost, isOperator: false, Targets.Exchanges, exchange.Name, ref steps);
         return steps;
     }
 
+    /// <summary>Adds a policy whose name is new in its virtual host. Queues and exchanges stay as they are.</summary>
+    public void Add(Policy policy)
+    {
+        List<Policy> candidates = CandidatesOf(policy.VirtualHost, policy.ExactName);
+        _candidates[(policy.VirtualHost, policy.ExactName)] = candidates;
+        candidates.Insert(~candidates.BinarySearch(policy, Order), policy);
+        _byName.Add((policy.VirtualHost, policy.IsOperator, policy.Name), policy);
+        _all.Add(policy);
+        Count(policy, 1);
+    }
+
+    /// <summary>Adds, replaces or removes a policy. Queues and exchanges stay as they are.</summary>
+    public void Replace(Policy? former, Policy? policy)
+    {
+        if (former is not null)
+        {
+            Remove(former);
+        }
+
+        if (policy is not null)
+        {
+            Add(policy);
+        }
+    }
+
     /// <summary>Computes <see cref="Hash"/> from scratch.</summary>
-    public ulong ComputeHash() => _policies.Aggregate(0UL, (sum, policy) => sum + HashOf(policy));
+    public ulong ComputeHash() => _all.Aggregate(0UL, (sum, policy) => sum + HashOf(policy));
+
+    private void Remove(Policy policy)
+    {
+        List<Policy> candidates = _candidates[(policy.VirtualHost, policy.ExactName)];
+        candidates.RemoveAt(candidates.BinarySearch(policy, Order));
+        if (candidates.Count == 0)
+        {
+            _candidates.RemoveAndShrink((policy.VirtualHost, policy.ExactName));
+        }
+
+        _byName.RemoveAndShrink((policy.VirtualHost, policy.IsOperator, policy.Name));
+        _all.Remove(policy);
+        Count(policy, -1);
+    }
 
     private ulong HashOf(Policy policy)
     {
@@ -135,29 +151,16 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         return RecordHash.Take(Identity.Policy, _writer);
     }
 
-    private Policy[] Of(uint virtualHost) => _ofHosts.GetValueOrDefault(virtualHost, []);
+    private List<Policy> CandidatesOf(uint virtualHost, Utf8Text? exactName) =>
+        _candidates.GetValueOrDefault((virtualHost, exactName)) ?? [];
 
-    private void FindLongestName() => MaxNameBytes = _policies.Max(policy => (int?)policy.Name.Bytes.Length) ?? 0;
-
-    private void Count(Policy? policy, int sign)
+    private void Count(Policy policy, int sign)
     {
-        if (policy is not null)
-        {
-            VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
-            host.Count(Resource.Policies, sign);
-            host.Count(Resource.MemoryBytes, sign * policy.MemoryBytes);
-            TextBytes += sign * policy.TextBytes;
-            Hash = sign > 0 ? Hash + HashOf(policy) : Hash - HashOf(policy);
-        }
-    }
-
-    private static void Swap(List<Policy> policies, Policy? former, Policy? policy)
-    {
-        policies.RemoveAll(each => ReferenceEquals(each, former));
-        if (policy is not null)
-        {
-            int place = policies.BinarySearch(policy, Order);
-            policies.Insert(place < 0 ? ~place : place, policy);
-        }
+        VirtualHostState host = hosts.FindOrDeleted(policy.VirtualHost);
+        host.Count(Resource.Policies, sign);
+        host.Count(Resource.MemoryBytes, sign * policy.MemoryBytes);
+        _nameLengths[policy.Name.Bytes.Length] += sign;
+        TextBytes += sign * policy.TextBytes;
+        Hash += (ulong)sign * HashOf(policy);
     }
 }

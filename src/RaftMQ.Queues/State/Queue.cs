@@ -3,16 +3,14 @@ using RaftMQ.Queues.Snapshots;
 namespace RaftMQ.Queues.State;
 
 /// <summary>A queue with its settings, messages, consumers and deduplication ids.</summary>
-internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner)
+internal sealed class Queue(
+    EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner, SettingLayers layers)
 {
     /// <summary>
     /// The maximum number of dead letters that are retried at the same time. Further dead letters wait without an attempt to send
     /// them, as in RabbitMQ.
     /// </summary>
     private const int MaxRetried = 32;
-
-    /// <summary>A quorum queue delivers this many messages of high priority for each message of normal priority.</summary>
-    private const int HighPriorityTurns = 2;
 
     public uint Id => id;
 
@@ -26,17 +24,11 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
 
-    /// <summary>The type and the arguments, including the changes that were made after the declaration.</summary>
-    public required QueueDeclaration Declaration { get; set; }
+    /// <summary>The declaration, the overrides and the policies.</summary>
+    public SettingLayers Layers { get; private set; } = layers;
 
-    /// <summary>The effective settings: the declaration merged with the policies; derived.</summary>
-    public required QueueSettings Settings { get; set; }
-
-    /// <summary>The policy in force; derived.</summary>
-    public Policy? Policy { get; set; }
-
-    /// <summary>The operator policy in force; derived.</summary>
-    public Policy? OperatorPolicy { get; set; }
+    /// <summary>The effective settings; derived from the <see cref="Layers"/>.</summary>
+    public QueueSettings Settings { get; private set; } = layers.ToSettings();
 
     /// <summary>The bindings whose target is this queue; derived.</summary>
     public HashSet<Binding> Bindings => field ??= [];
@@ -78,12 +70,6 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// </summary>
     public long DeadLettersDueMs { get; set; }
 
-    /// <summary>
-    /// The counter by which a quorum queue alternates between its two priorities. It counts the messages that leave the ready set
-    /// for the first time, modulo 3. When the value is 2, a message of normal priority has its turn.
-    /// </summary>
-    public byte PriorityTurn { get; set; }
-
     /// <summary>Whether a consumer has subscribed since the queue was created.</summary>
     public bool HadConsumer { get; set; }
 
@@ -118,6 +104,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <inheritdoc cref="QueueStatistics.Refused"/>
     public long Refused { get; set; }
 
+    /// <inheritdoc cref="QueueStatistics.HasIgnoredOptions"/>
+    public bool HasIgnoredOptions { get; set; }
+
     public QueueMessages Messages { get; } = new(memory, host, id);
 
     public QueueConsumers Consumers { get; } = new(memory, host);
@@ -142,9 +131,6 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public bool IsStream => Settings.IsStream;
 
-    /// <summary>Whether the queue follows RaftMQ's own rules, not the rules of a classic or quorum queue.</summary>
-    public bool IsNative => Settings.Type == QueueType.Native;
-
     /// <summary>Whether the queue refuses messages when it is full, instead of evicting older messages.</summary>
     public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
 
@@ -153,16 +139,11 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Messages.Ready + Messages.Isolated + Messages.Blocked,
         Messages.BodyBytesOf(0) + Messages.BodyBytesOf(Holder.Isolated) + Messages.BodyBytesOf(Holder.Blocked));
 
-    /// <summary>The messages and bytes that count towards the limits. All types but Native count only body bytes.</summary>
+    /// <summary>The messages and body bytes that count towards the limits.</summary>
     public (long Messages, long Bytes) Load
     {
         get
         {
-            if (IsNative)
-            {
-                return (Messages.Waiting, Messages.WaitingBytes);
-            }
-
             (long count, long bytes) = Backlog;
             if (!Rejects)
             {
@@ -194,12 +175,9 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>Like <see cref="IsFull"/>, but also for a queue that would evict a message instead.</summary>
     public bool IsAtLimit => ExceededLimit(1, Math.Max(1, Load.Bytes / Math.Max(1, Load.Messages))) != QueueSetting.None;
 
-    /// <summary>
-    /// Whether the queue has too many parked messages and must drop one. In classic and quorum queues, the length limits also
-    /// apply to the parked messages.
-    /// </summary>
-    public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked
-        || (!IsNative && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
+    /// <summary>Whether the queue has too many parked messages and must drop one.</summary>
+    public bool HasTooManyParked => Messages.Parked > 0 && (Messages.Parked > Settings.MaxParked || (Settings.LimitsApplyToParked
+        && (Messages.Parked > Settings.MaxMessages || Messages.BodyBytesOf(Holder.Parked) > Settings.MaxBytes)));
 
     /// <summary>Whether a new dead letter must wait behind other dead letters.</summary>
     public bool HasDeadLetterBacklog => Messages.DeadLetters > 0 || Messages.Retried >= MaxRetried;
@@ -214,7 +192,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// The time to live that the queue applies to its stored messages, in milliseconds. Null for classic and quorum queues,
     /// because they copy their time to live into each message when the message arrives.
     /// </summary>
-    public long? StoredTimeToLiveMs => IsNative || IsStream ? Settings.TimeToLiveMs : null;
+    public long? StoredTimeToLiveMs => IsStream ? Settings.TimeToLiveMs : null;
 
     /// <summary>Whether serving the queue would change something.</summary>
     public bool HasWork => Consumers.FirstEnded != 0
@@ -225,52 +203,24 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
     /// <summary>Whether the head has a time to live of 0. Such a message expires unless it is delivered on arrival.</summary>
     public bool HeadCannotWait => Messages.Ready > 0 && TryGetHead(out StoredMessage head) && head.Message.TimeToLiveMs == 0;
 
-    /// <summary>The bytes that a message with the given lengths counts towards <see cref="QueueSettings.MaxBytes"/>.</summary>
-    public long SizeOf(long length, long bodyLength) => IsNative ? length : bodyLength;
-
     /// <summary>The limit that <see cref="Load"/> would exceed with the additional messages and bytes, or none.</summary>
     public QueueSetting ExceededLimit(long messages, long bytes) =>
         Settings.MaxMessages is { } maxMessages && Load.Messages + messages > maxMessages ? QueueSetting.MaxMessages
         : Settings.MaxBytes is { } maxBytes && Load.Bytes + bytes > maxBytes ? QueueSetting.MaxBytes
         : QueueSetting.None;
 
-    /// <summary>
-    /// Finds the head: the ready message that leaves next. The head is the first ready message, except in a quorum queue. A
-    /// quorum queue prefers returned messages to new messages. Among new messages, every third turn goes to the first message of
-    /// normal priority, if that message is older than the first message of high priority.
-    /// </summary>
-    public bool TryGetHead(out StoredMessage head)
-    {
-        bool found = Messages.TryGetFirstReady(out head);
-        if (found && Settings.Type == QueueType.Quorum && Position.PriorityOf(head.Position) > 0
-            && Messages.TryGetReadyFrom(Position.Of(0, 0), out StoredMessage normal))
-        {
-            (bool isHighNew, bool isNormalNew) = (head.Message.DeliveryCount == 0, normal.Message.DeliveryCount == 0);
-            bool isOlder = Position.SequenceOf(normal.Position) < Position.SequenceOf(head.Position);
-            bool hasTurn = isNormalNew ? isHighNew && isOlder && PriorityTurn == HighPriorityTurns : isHighNew || isOlder;
-            head = hasTurn ? normal : head;
-        }
-
-        return found;
-    }
+    /// <summary>Finds the head: the ready message that leaves next.</summary>
+    public bool TryGetHead(out StoredMessage head) => Messages.TryGetFirstReady(out head);
 
     /// <summary>
-    /// The message that an overfull queue evicts. Blocked messages are evicted, too. Otherwise one stuck group would push out all
-    /// other groups. RabbitMQ evicts the head of the queue, even if the head has the highest priority.
+    /// Replaces the layers. If the expiry of the queue changes, the queue counts as used now. Otherwise the new setting could
+    /// delete an idle queue at once.
     /// </summary>
-    public StoredMessage NextToEvict()
+    public void Change(SettingLayers changed, long nowMs)
     {
-        _ = IsNative ? Messages.TryGetLeast(out StoredMessage victim) : Messages.TryGetReadyOrBlocked(0, out victim);
-        return !IsNative && victim.Holder == 0 && TryGetHead(out StoredMessage head) ? head : victim;
-    }
-
-    /// <summary>Advances <see cref="PriorityTurn"/> when a message that was never delivered leaves the ready set.</summary>
-    public void CountTurn(in StoredMessage stored)
-    {
-        if (Settings.Type == QueueType.Quorum && stored is { Holder: 0, Message.DeliveryCount: 0 })
-        {
-            PriorityTurn = (byte)((PriorityTurn + 1) % (HighPriorityTurns + 1));
-        }
+        long formerExpiryMs = Settings.ExpiresUnusedMs;
+        (Layers, Settings) = (changed, changed.ToSettings());
+        UsedAtMs = Settings.ExpiresUnusedMs == formerExpiryMs ? UsedAtMs : nowMs;
     }
 
     /// <summary>Adds a detached message to the waiting dead letters.</summary>
@@ -291,10 +241,10 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     /// <summary>
     /// Whether the queue is in use, so that it cannot expire. As in RabbitMQ, unacknowledged messages do not keep a classic queue
-    /// in use.
+    /// in use, unless they have a lease: a lease promises its holder the time to finish.
     /// </summary>
     private bool IsInUse => Messages.DeadLetters > 0
-        || (Settings.Type == QueueType.Classic ? Consumers.Subscribed : Consumers.Count + Messages.Held) > 0;
+        || (Settings.Type == QueueType.Classic ? Consumers.Subscribed + Messages.Leased : Consumers.Count + Messages.Held) > 0;
 
     /// <summary>
     /// The log time of the queue's earliest deadline, in milliseconds: the end of a hold, the retry of a dead letter, or the
@@ -357,10 +307,11 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Enqueued = Counters.Published,
         Accepted = Counters.Accepted,
         Deliveries = Deliveries,
-        MemoryBytes = QueueTable.MemoryBytesOf(name, Declaration) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
+        MemoryBytes = QueueTable.MemoryBytesOf(name, Layers) + Messages.MemoryBytes + (Consumers.Count * Footprint.Consumer),
         UsedAtMs = UsedAtMs,
         IsAtLimit = IsAtLimit,
         Refused = Refused,
+        HasIgnoredOptions = HasIgnoredOptions,
         HasFreeConsumer = Consumers.Count > 0 && Consumers.Next(this, idle: false) != 0,
     };
 
@@ -375,9 +326,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
         Parked = Messages.Parked,
         Bytes = Messages.Bytes,
         Counters = Counters,
-        Declaration = Declaration,
-        OperatorPolicy = OperatorPolicy?.Name,
-        Policy = Policy?.Name,
+        Layers = Layers,
         Subscribed = Consumers.Subscribed,
         OwningUser = OwningUser,
         Offsets = IsStream ? (new StreamView(this, nowMs: 0).FirstOffset, (long)NextSequence - 1) : null,

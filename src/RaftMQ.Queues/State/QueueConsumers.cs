@@ -135,7 +135,7 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
     {
         if (!consumer.IsSubscribed)
         {
-            return consumer.Ending != ConsumerEnding.None && consumer.Held > 0 ? ConsumerStates.Ended : ConsumerStates.None;
+            return consumer.HasEnded && consumer.Held > 0 ? ConsumerStates.Ended : ConsumerStates.None;
         }
 
         return ConsumerStates.Subscribed

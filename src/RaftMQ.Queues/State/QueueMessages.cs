@@ -33,12 +33,6 @@ internal sealed class QueueMessages
     private readonly long[] _bodyBytes = new long[Holder.Retried + 1];
 
     /// <summary>
-    /// The total size of the delayed, isolated and blocked messages, in bytes. The queue itself holds them, but they count
-    /// towards <see cref="WaitingBytes"/>. An isolated message is a possible poison message that waits to be delivered alone.
-    /// </summary>
-    private long _waitingHeldBytes;
-
-    /// <summary>
     /// The number of messages for which <see cref="CountNew"/> was called, but not yet <see cref="Forget"/>. A detached message
     /// is included.
     /// </summary>
@@ -76,14 +70,14 @@ internal sealed class QueueMessages
 
     public long Held => _held.Count - Delayed - Isolated - Blocked - Parked - DeadLetters - Retried;
 
+    /// <summary>How many messages a receive holds with a lease.</summary>
+    public long Leased { get; private set; }
+
     /// <summary>The <see cref="Footprint"/> of one more message, without its origin and its body.</summary>
     public int BytesOfNext => Footprint.Message + (_counted < Footprint.EarlyMessages ? Footprint.EarlyMessage : 0);
 
-    /// <summary>How many messages count towards the limits of the queue.</summary>
+    /// <summary>How many messages wait for a delivery.</summary>
     public long Waiting => Ready + Delayed + Isolated + Blocked;
-
-    /// <summary>The bytes of the <see cref="Waiting"/> messages.</summary>
-    public long WaitingBytes => _ready.Bytes + _waitingHeldBytes;
 
     /// <summary>The total body size of the messages that clients hold, in bytes.</summary>
     public long HeldBodyBytes { get; private set; }
@@ -119,6 +113,7 @@ internal sealed class QueueMessages
         if (untilMs != long.MaxValue)
         {
             _deadlines.Add((ulong)untilMs, position);
+            Leased += Holder.IsReceive(holder) ? 1 : 0;
         }
 
         if (Holder.IsQueue(holder))
@@ -145,6 +140,7 @@ internal sealed class QueueMessages
         if (stored.UntilMs != long.MaxValue)
         {
             _deadlines.Remove((ulong)stored.UntilMs, stored.Position);
+            Leased -= Holder.IsReceive(stored.Holder) ? 1 : 0;
         }
 
         if (Holder.IsQueue(stored.Holder))
@@ -203,7 +199,7 @@ internal sealed class QueueMessages
         Groups?.Clear();
         Array.Clear(_heldByQueue);
         Array.Clear(_bodyBytes);
-        (_waitingHeldBytes, _counted, HeldBodyBytes) = (0, 0, 0);
+        (_counted, HeldBodyBytes, Leased) = (0, 0, 0);
     }
 
     /// <summary>Moves the deadline of a held message. The message must already have a deadline.</summary>
@@ -229,21 +225,6 @@ internal sealed class QueueMessages
     }
 
     public bool TryGetFirstReady(out StoredMessage stored) => TryGetReadyFrom(0, out stored);
-
-    /// <summary>Finds the oldest message of the lowest priority among the ready and blocked messages.</summary>
-    public bool TryGetLeast(out StoredMessage stored)
-    {
-        // Binary search. Lower priorities sort later, so a lookup from the start of priority p finds a message only if some
-        // message has priority p or lower.
-        (int low, int high) = (0, TryGetReadyOrBlocked(0, out stored) ? Position.PriorityOf(stored.Position) : 0);
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            (low, high) = TryGetReadyOrBlocked(Position.Of(middle, 0), out _) ? (low, middle) : (middle + 1, high);
-        }
-
-        return TryGetReadyOrBlocked(Position.Of(low, 0), out stored);
-    }
 
     /// <summary>Finds the first ready or blocked message at or after a position.</summary>
     public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
@@ -395,7 +376,6 @@ internal sealed class QueueMessages
     {
         _heldByQueue[holder] += sign;
         _bodyBytes[holder] += sign * (long)message.BodyLength;
-        _waitingHeldBytes += holder is Holder.Delayed or Holder.Isolated or Holder.Blocked ? sign * (long)message.Length : 0;
         if (holder == Holder.Blocked)
         {
             Groups!.IndexBlocked(position, sign);

@@ -122,11 +122,11 @@ internal sealed class QueueTable(EngineMemory memory)
         CountMemory(queue, -1);
     }
 
-    /// <summary>Replaces the declaration of a queue.</summary>
-    public void Declare(Queue queue, QueueDeclaration declared)
+    /// <summary>Gives a queue layers with other overrides.</summary>
+    public void Override(Queue queue, SettingLayers layers, long nowMs)
     {
         CountMemory(queue, -1);
-        queue.Declaration = declared;
+        queue.Change(layers, nowMs);
         CountMemory(queue, 1);
     }
 
@@ -198,10 +198,10 @@ internal sealed class QueueTable(EngineMemory memory)
             : null;
 
     /// <summary>The <see cref="Footprint"/> of a queue.</summary>
-    public static int MemoryBytesOf(QueueName name, QueueDeclaration declared) =>
-        Footprint.Queue + NameBytesOf(name, declared)
-        + (declared.Durable is null ? 0 : Footprint.QueueArguments + declared.Arguments.Encoded.Length)
-        + (declared.Changes.IsEmpty ? 0 : Footprint.QueueSettings + (declared.Changes.Count * Footprint.QueueSetting));
+    public static int MemoryBytesOf(QueueName name, SettingLayers layers) =>
+        Footprint.Queue + NameBytesOf(name, layers)
+        + (layers.Declaration.HasPresets ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)
+        + (layers.Overrides.IsEmpty ? 0 : Footprint.QueueSettings + (layers.Overrides.Count * Footprint.QueueSetting));
 
     private void MarkChanged(Queue queue)
     {
@@ -215,11 +215,12 @@ internal sealed class QueueTable(EngineMemory memory)
 
     private void CountMemory(Queue queue, int sign)
     {
-        NameBytes += sign * NameBytesOf(queue.Name, queue.Declaration);
-        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Declaration));
+        NameBytes += sign * NameBytesOf(queue.Name, queue.Layers);
+        queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Layers));
     }
 
-    private static int NameBytesOf(QueueName name, QueueDeclaration declared) => name.Utf8.Length + declared.TextBytes;
+    private static int NameBytesOf(QueueName name, SettingLayers layers) =>
+        name.Utf8.Length + layers.Declaration.TextBytes + layers.Overrides.TextBytes;
 
     private static long First(PairSet times) => times.TryGetFirst(out Pair pair) ? (long)pair.First : long.MaxValue;
 

@@ -72,8 +72,8 @@ internal static class RightsExtensions
     /// Checks the permission to declare or change a queue. With a dead-letter target, the user must also be allowed to read the
     /// queue and publish to the target.
     /// </summary>
-    public static string? MissingToConfigure(this IRights rights, QueueName queue, QueueSettings settings) =>
-        rights.MissingOnQueue(Access.Configure, queue) ?? (settings.DeadLetters is not { } target ? null
+    public static string? MissingToConfigure(this IRights rights, QueueName queue, DeadLetterTarget? target) =>
+        rights.MissingOnQueue(Access.Configure, queue) ?? (target is null ? null
             : rights.MissingOnQueue(Access.Read, queue)
                 ?? rights.MissingToPublish(queue.VirtualHost, target.Exchange, target.RoutingKey ?? default));
 }

@@ -74,6 +74,9 @@ internal sealed record ServeConfiguration
     /// <summary>The users that may log in only from this machine; null for the default.</summary>
     public IReadOnlyList<string>? LoopbackUsers { get; init; }
 
+    /// <summary>Null unless the configuration sets it; see <see cref="AccessOptions.DefaultQueueType"/>.</summary>
+    public Queues.QueueType? DefaultQueueType { get; init; }
+
     /// <summary>Whether the node creates guest/guest in a new cluster, unless variables or definitions name a user.</summary>
     public bool CreatesGuest => IsContainer && TlsFolder is null && Guest is null or GuestAccess.Stored;
 

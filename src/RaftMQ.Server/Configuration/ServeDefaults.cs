@@ -97,6 +97,7 @@ internal static class ServeDefaults
             Access = access with
             {
                 Guest = configuration.Guest ?? usual,
+                DefaultQueueType = configuration.DefaultQueueType ?? Queues.QueueType.Classic,
                 LoopbackUsers = configuration.LoopbackUsers ?? (replacesBuiltIn ? [Login.Guest.User] : []),
             },
         };

@@ -2,6 +2,7 @@ using RaftMQ.Broker;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
+using RaftMQ.Queues;
 using RaftMQ.Replica;
 using RaftMQ.Storage.Wal;
 
@@ -53,6 +54,7 @@ internal static class Settings
             StartDefinitions.PathKey, (c, v) => c with { Definitions = c.Definitions with { Location = NotEmpty(v) } }),
         new SwitchSetting(
             StartDefinitions.SkipKey, (c, v) => c with { Definitions = c.Definitions with { SkipsUnsupported = v } }),
+        new TextSetting("defaultQueueType", (c, v) => c with { DefaultQueueType = QueueTypeOf(v) }),
         .. LimitSettings(),
         .. BudgetSettings(),
         .. HttpSettings(),
@@ -89,6 +91,9 @@ internal static class Settings
         : throw new FormatException(
             $"\"{text}\" is not the address of a node; write it as http://host:port, for example "
             + $"http://10.0.0.1:{ExampleClientPort}");
+
+    private static QueueType QueueTypeOf(string text) =>
+        QueueDeclaration.TypeNamed(text) ?? throw new FormatException($"\"{text}\" is not classic, quorum or stream");
 
     private static IEnumerable<Setting> LimitSettings() => ClusterLimits.All.Select(limit => OfReplica(
         LimitPrefix + ClusterLimits.NameOf(limit), ClusterLimits.RangeOf(limit).Min, ClusterLimits.RangeOf(limit).Max,

@@ -256,7 +256,7 @@ public sealed class MessageRulesTests : ChannelTest
 
     [Theory]
     [InlineData("x-max-priority", 100, new byte[] { 20, 50, 255, 90 }, new byte[] { 255, 90, 50, 20 })]
-    [InlineData("x-queue-type", "quorum", new byte[] { 0, 4, 5, 9, 6, 7, 8 }, new byte[] { 5, 9, 0, 6, 7, 4, 8 })]
+    [InlineData("x-queue-type", "quorum", new byte[] { 1, 3, 5, 31, 9, 200, 30 }, new byte[] { 31, 200, 30, 9, 5, 3, 1 })]
     public async Task Priorities_decide_the_order(string argument, object value, byte[] published, byte[] expected)
     {
         await DeclareAsync("jobs", (argument, value));

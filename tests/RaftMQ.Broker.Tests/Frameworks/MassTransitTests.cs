@@ -105,7 +105,8 @@ public sealed class MassTransitTests
     public async Task A_policy_and_a_header_keep_each_group_in_order()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();
-        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges().Set(QueueSetting.MaxPerGroup, 1));
+        Policy policy = new Policy(0, Utf8Text.Of("p"), default, 0, PolicyScope.Queues)
+            .Define(new SettingChanges().Set(QueueSetting.MaxPerGroup, 1), out _)!;
         await cluster.QueuesOf(1).SubmitAsync(QueueRequest.Of(new SetPolicy(policy)), default);
         var handled = new ConcurrentQueue<int>();
         IBusControl bus = BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>

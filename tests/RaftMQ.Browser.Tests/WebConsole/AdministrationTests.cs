@@ -37,26 +37,27 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         ConsoleCluster cluster = await shared.GetAsync();
         await cluster.SendAsync("PUT /v1/queues/ruled", new { maxFailures = 3 });
         await cluster.SendAsync(
-            "PUT /v1/policies/own", new { pattern = "ruled*", settings = new { maxBytes = (int?)null, allOrNone = true } });
+            "PUT /v1/policies/own", new { pattern = "ruled$", settings = new { maxBytes = 900, allOrNone = true } });
         await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "policies");
 
-        await tab.ActAsync("Change own", "Saved own", ("Message limit", "9"));
-        await tab.ActAsync("Add policy", "Saved new", ("Name", "new"), ("Pattern", "none"), ("Failure limit", "2"));
+        await tab.ActAsync("Change own", "Saved own", ("Priority", "9"));
         await tab.ActAsync(
-            "Add RabbitMQ policy", "Saved theirs", ("Name", "theirs"), ("Pattern", "^none$"),
+            "Add policy", "Saved theirs", ("Name", "theirs"), ("Pattern", "^none$"),
             ("Definition", "overflow=drop-head\ndead-letter-exchange=\"5\""));
         await tab.ActAsync("Change theirs", "Saved theirs", ("Priority", "-4"));
         await tab.ActAsync(
             "Add operator policy", "Saved cap", ("Name", "cap"), ("Pattern", "^ruled"), ("Definition", "max-length=7"));
 
-        await Expect(tab.Row("ruled*").Locator("p")).ToHaveTextAsync(["maxMessages=9", "maxBytes=null", "allOrNone=true"]);
+        await Expect(tab.Row("ruled$").Locator("p")).ToHaveTextAsync(["max-length-bytes=900", "all-or-none=true"]);
         await Expect(tab.Row("theirs").Filter(new() { HasText = "-4" })).ToContainTextAsync("dead-letter-exchange=\"5\"");
         await tab.ShouldLookRightAsync("policies");
         await tab.GoAsync("queues/ruled");
-        await Expect(tab.Card("Settings").Locator("dd")).ToContainTextAsync(["3 argument", "none default", "7 policy"]);
-        await Expect(tab.Card("Settings").Locator("dd").Filter(new() { HasText = "policy" })).ToHaveCountAsync(2);
+        await Expect(tab.Card("Settings").Locator("dd")).ToContainTextAsync(["3 override", "none default", "7 operator-policy"]);
+        await Expect(tab.Card("Settings").Locator("dd").Filter(new() { HasText = "policy" })).ToHaveCountAsync(3);
+        await tab.ActAsync("Unset Failure limit", "Changed ruled");
+        await Expect(tab.Card("Settings").Locator("dd")).ToContainTextAsync(["10 preset"]);
         await tab.Link("own").ClickAsync();
-        foreach (string name in (string[])["own", "new", "theirs", "cap"])
+        foreach (string name in (string[])["own", "theirs", "cap"])
         {
             await tab.ActAsync($"Delete {name}", $"Deleted {name}");
         }
@@ -111,7 +112,7 @@ public sealed class AdministrationTests(Chromium chromium, SharedCluster shared)
         await using Tab robot = await chromium.OpenConsoleAsync(cluster.Url(2), "policies");
         await robot.LogInAsync("robot", token);
 
-        await robot.ActAsync("Add policy", "operator", ("Name", "mine"), ("Pattern", "none"), ("Failure limit", "2"));
+        await robot.ActAsync("Add policy", "operator", ("Name", "mine"), ("Pattern", "none"), ("Definition", "max-length=2"));
         await robot.GoAsync("definitions");
         await robot.ActAsync("Export", "refused");
         await robot.Button("Cancel").ClickAsync();

@@ -32,7 +32,7 @@ public sealed class GroupAndStreamTests(Chromium chromium, SharedCluster shared)
 
         // A stream refuses a failure limit, so the hidden input must not be sent.
         await tab.BeginAsync("Create queue", ("Name", "replay"), ("Failure limit", "2"));
-        await tab.Field("Stream").CheckAsync();
+        await tab.Field("Type").SelectOptionAsync("stream");
         await Expect(tab.Field("Failure limit")).ToHaveCountAsync(0);
         await tab.SaveScreenshotAsync("stream-form");
         await tab.FinishAsync("Created");

@@ -28,7 +28,7 @@ public sealed class ReleasedEntryTests
     private static readonly ResourceLimits Quota = ResourceLimits.None.With(Resource.Connections, 5);
     private static readonly Publish Plain = new(new MessageContent(Name.Bytes, Key.Bytes, "body"u8.ToArray()));
     private static readonly Settle Accept = new(2, SettleOutcome.Accept, ReceiptList.Of(new Receipt(300, 4), new Receipt(5, 6)));
-    private static readonly DeclareQueue Declare = new(Jobs, QueueDeclaration.Default);
+    private static readonly DeclareQueue Declare = new(Jobs, QueueDeclaration.WithPresets(QueueType.Stream));
 
     private static readonly SettingChanges Changes = new SettingChanges()
         .Set(QueueSetting.MaxFailures, 3).Set(QueueSetting.TimeToLiveMs, null).SetDeadLetters(new DeadLetterTarget(Target, Key));
@@ -40,6 +40,7 @@ public sealed class ReleasedEntryTests
         Plain with { Content = Plain.Content with { Properties = Properties }, MustRoute = true },
         Plain with { MayBePartial = true },
         Plain with { HasMoreKeys = true },
+        Plain with { IsStrict = true, Priority = 0 },
         Plain with { DelayMs = 2, IsDelayByExchange = true },
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 3_000) { MaxBytes = 4, RemoveAtDeadline = true },
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 0) { Consumer = 3, AutoAck = true, Session = 4, User = 5 },
@@ -50,15 +51,15 @@ public sealed class ReleasedEntryTests
         new Subscribe(Jobs, Consumer: 2, Session: 3, Prefetch: 4) { Mode = PrefetchMode.Metered },
         new SetPrefetch(Consumer: 3, Messages: 4) { Mode = PrefetchMode.More },
         new Cancel(Consumer: 2, ReturnHeld: true),
-        new EndSession(Session: 2, Lost: true),
+        new EndSession(Session: 2),
         new OpenRun(Node: 2, Former: 3, Nonce: 4) { LostAfterMs = 10_000 },
         new EndRun(Run: 2),
         new AdvanceTime { ServingSinceMs = 2, Step = new ClockStep(FromMs: 3, OffsetMs: -4) },
-        Declare with { Declaration = QueueDeclaration.Of(Changes), Owner = 2, OwningUser = 3, MustBeNew = true },
-        Declare with { Declaration = QueueDeclaration.Of(QueueType.Quorum, Arguments, durable: true, autoDelete: false) },
-        Declare with { Declaration = QueueDeclaration.Of(QueueType.Classic, default, durable: false, autoDelete: true) },
+        Declare with { Overrides = Changes, Owner = 2, OwningUser = 3, MustBeNew = true },
+        Declare with { Declaration = new(QueueType.Quorum, Arguments, durable: true, autoDelete: false) },
+        Declare with { Declaration = new(QueueType.Classic, default, durable: false, autoDelete: true) },
         Declare with { MustExist = true },
-        new ChangeQueue(Jobs, Changes, Session: 2),
+        new ChangeQueue(Jobs, Changes, Session: 2) { Removed = [QueueSetting.MaxBytes, QueueSetting.Overflow] },
         new DeleteQueue(Jobs, Session: 2) { IfUnused = true, IfEmpty = true },
         new DeleteQueue(Jobs) { IfEmpty = true, IgnoresDelivered = true },
         new PurgeQueue(Jobs, Session: 2) { QueueId = 3, Below = 4, IncludesParked = true },
@@ -74,10 +75,8 @@ public sealed class ReleasedEntryTests
         new Bind(Host, Exchange: Name, Target, RoutingKey: Key) { Removes = true, Session = 2 },
         new CreateVirtualHost(Name) { DefaultQueueType = QueueType.Quorum, Description = "text", Tags = "a,b" },
         new DeleteVirtualHost(Name) { IfEmpty = true },
-        new SetPolicy(new Policy(Host, Name, Pattern: Key, Priority: 2, Changes)),
-        new SetPolicy(Policy.Create(
-            new Policy(Host, Name, Pattern: Key, Priority: -3, new SettingChanges()), isOperator: true, PolicyScope.QuorumQueues,
-            FieldTable.Of([new("max-length", 9L)]), out _)!),
+        new SetPolicy(new Policy(Host, Name, Pattern: Key, Priority: -3, PolicyScope.QuorumQueues) { IsOperator = true }
+            .Define(FieldTable.Of([new("max-length", 9L)]), out _)!),
         new DeletePolicy(Host, Name) { IsOperator = true },
         new SetUser("zoë", UserCondition.IfNew) { Role = UserRole.Operator, PasswordHash = "hash", Tags = "tag", Limits = Quota },
         new SetUser("zoë", UserCondition.IfSamePassword) { PasswordHash = "hash", PasswordVersion = 2 },
@@ -102,7 +101,8 @@ public sealed class ReleasedEntryTests
     private static readonly Type[] Numbered =
     [
         typeof(QueueSetting), typeof(QueueType), typeof(QueueOverflow), typeof(FailureCounting), typeof(DeadLetterStrategy),
-        typeof(DeathReason), typeof(EngineLimit), typeof(Resource), typeof(ExchangeType), typeof(PolicyKind), typeof(PolicyScope),
+        typeof(DeathReason), typeof(EngineLimit), typeof(Resource), typeof(ExchangeType), typeof(DelayedReturns),
+        typeof(PolicyScope),
         typeof(SettleOutcome), typeof(PrefetchMode), typeof(MessageAction), typeof(UserCondition), typeof(UserRole),
         typeof(NodeLimit), typeof(ChangeOutcome),
     ];

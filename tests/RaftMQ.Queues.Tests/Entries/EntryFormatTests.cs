@@ -39,8 +39,9 @@ public sealed class EntryFormatTests
         new Subscribe(Name, 1, 2, Subscribe.MaxPrefetch) { Priority = 255, Exclusive = true, User = 3 },
         new SetPrefetch(3, 4),
         new Cancel(5, true),
-        new EndSession(6, true),
-        new DeclareQueue(Name, new QueueSettings { TimeToLiveMs = 0, AutoDelete = true, MaxFailures = 0, RetryFactor = 3 }, 8),
+        new EndSession(6),
+        new DeclareQueue(
+            Name, QueueSettings.Default with { TimeToLiveMs = 0, AutoDelete = true, MaxFailures = 0, RetryFactor = 3 }, 8),
         new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.TimeToLiveMs, null).Set(QueueSetting.MaxFailures, 1), 9),
         new DeleteQueue(Name, 10) { IfEmpty = true },
         new PurgeQueue(Name, 11) { QueueId = 12, Below = 13 },
@@ -165,7 +166,7 @@ public sealed class EntryFormatTests
     [Fact]
     public void A_batch_stores_the_name_of_a_user_only_where_the_user_changes()
     {
-        byte[] request = Request.Encode(new EndSession(1, Lost: false));
+        byte[] request = Request.Encode(new EndSession(1));
         string[] users = ["", "zoë", "zoë", new string('x', BatchWriter.MaxUserBytes), "", "zoë"];
         var writer = new BatchWriter();
         Array.ForEach(users, user => writer.TryAdd(request, user).ShouldBeTrue());

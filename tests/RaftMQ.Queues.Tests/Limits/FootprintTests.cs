@@ -50,7 +50,7 @@ public sealed class FootprintTests
     public void A_message_of_a_group_needs_at_most_140_bytes(int groups)
     {
         const int Messages = 200_000;
-        Send(1, _ => Request.Encode(new DeclareQueue(QueueName.Of("q"), new QueueSettings { MaxPerGroup = 1 })));
+        Send(1, _ => Request.Encode(new DeclareQueue(QueueName.Of("q"), QueueSettings.Default with { MaxPerGroup = 1 })));
         long before = GC.GetTotalMemory(forceFullCollection: true);
 
         Send(Messages, i => Request.Encode(Rules.GroupingTests.Grouped("m", $"{i % groups}")));
@@ -69,7 +69,7 @@ public sealed class FootprintTests
         const int Messages = 20_000;
         int[] keys = order.Keys(Messages);
         var queue = QueueName.Of("q");
-        var settings = new QueueSettings { MaxPerGroup = 1, MaxPriority = 9, DeduplicationWindowMs = 600_000 };
+        QueueSettings settings = QueueSettings.Default with { MaxPerGroup = 1, MaxPriority = 9, DeduplicationWindowMs = 600_000 };
         Send(1, _ => Request.Encode(new DeclareQueue(queue, settings)));
         Send(1, _ => Request.Encode(new DeclareQueue(Name(0), QueueSettings.Default)));
         Send(1, _ => Request.Encode(new Bind(0, Utf8Text.Of("amq.fanout"), new Utf8Text(queue.Utf8), default)));

@@ -3,6 +3,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -39,7 +40,7 @@ public sealed class MemoryLimitTests
             "queue" => new DeclareQueue(QueueName.Of("more"), QueueSettings.Default),
             "exchange" => new DeclareExchange(0, Utf8Text.Of("more"), new ExchangeSettings(ExchangeType.Fanout)),
             "binding" => new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("jobs"), Utf8Text.Of("a.b")),
-            "policy" => new SetPolicy(new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges())),
+            "policy" => new SetPolicy(Written.Policy("max-length=5")),
             "setting" =>
                 new ChangeQueue(QueueName.Of("jobs"), new SettingChanges().SetDeadLetters(DeadLetterTarget.Queue("dead"))),
             "id" => TestEngine.Message("jobs", "m") with { Id = "id"u8.ToArray() },

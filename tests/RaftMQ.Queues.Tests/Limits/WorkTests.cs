@@ -3,6 +3,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Limits;
 
@@ -154,10 +155,10 @@ public sealed class WorkTests
         BindQueues(20);
         Set(EngineLimit.MaxWorkPerRequest, 500);
 
-        _test.Do(PolicyFor("q1")).Refusal.ShouldBe(Refusal.None);
-        _test.Do(PolicyFor("*")).Refusal.ShouldBe(Refusal.TooMuchWork);
+        _test.Do(PolicyFor("^q1$")).Refusal.ShouldBe(Refusal.None);
+        _test.Do(PolicyFor("")).Refusal.ShouldBe(Refusal.TooMuchWork);
 
-        static SetPolicy PolicyFor(string pattern) => new(new Policy(0, Utf8Text.Of("p"), Utf8Text.Of(pattern), 0, new()));
+        static SetPolicy PolicyFor(string pattern) => new(Written.Policy("max-length=5", pattern));
     }
 
     [Fact]

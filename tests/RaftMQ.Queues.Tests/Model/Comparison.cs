@@ -263,9 +263,11 @@ internal sealed class Comparison
             Parked = queue.HeldBy(Holder.Parked).Count(),
             Bytes = queue.Messages.Sum(message => message.Length),
             Counters = queue.Counters,
-            Declaration = queue.Declaration,
-            OperatorPolicy = Model.Policies.Of(queue, isOperator: true)?.Name,
-            Policy = Model.Policies.Of(queue)?.Name,
+            Layers = queue.Layers with
+            {
+                Policy = Model.Policies.Of(queue),
+                OperatorPolicy = Model.Policies.Of(queue, isOperator: true),
+            },
             Subscribed = queue.Consumers.Count(consumer => consumer.IsActive),
             Offsets = queue.Settings.IsStream
                 ? ((long)queue.NextSequence - 1 - queue.Messages.Count, (long)queue.NextSequence - 1) : null,

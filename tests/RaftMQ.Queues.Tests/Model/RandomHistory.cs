@@ -87,7 +87,8 @@ internal sealed class RandomHistory
     private void PlanDeadLettersWithoutSpace()
     {
         var fanout = Utf8Text.Of("amq.fanout");
-        var expiring = new QueueSettings { TimeToLiveMs = 5, DeadLetters = new DeadLetterTarget(fanout, null) };
+        QueueSettings expiring =
+            QueueSettings.Default with { TimeToLiveMs = 5, DeadLetters = new DeadLetterTarget(fanout, null) };
         _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(new EngineLimits { MaxMessages = 1 }))));
         _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [
             Request.Encode(new DeclareQueue(QueueName.Of("a"), expiring), []),

@@ -118,7 +118,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             < 37 => NextSubscribe(queue, session),
             37 => new SetPrefetch(PickConsumer(), random.Next(4)) { Mode = (PrefetchMode)random.Next(3) },
             38 => new Cancel(PickConsumer(), random.OneIn(2)),
-            39 => new EndSession((uint)random.Next(1, 3), random.OneIn(2)),
+            39 => new EndSession((uint)random.Next(1, 3)),
             40 => new PurgeQueue(queue, session)
             {
                 QueueId = IdOf(queue),
@@ -127,7 +127,10 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             },
             41 => NextIntervention(queue),
             < 44 => NextRedrive(queue, session),
-            44 or 45 => new ChangeQueue(queue, topology.NextChanges(oneIn: 2), session),
+            44 or 45 => new ChangeQueue(queue, topology.NextChanges(oneIn: 2), session)
+            {
+                Removed = [.. topology.NextChanges(oneIn: 6).Values.Select(each => each.Row.Setting)],
+            },
             46 when random.OneIn(2) => new DeleteQueue(queue, session)
             {
                 IfUnused = random.OneIn(3),
@@ -176,7 +179,8 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             MayBePartial = !random.OneIn(3),
             IsDelayByExchange = random.OneIn(3),
             VirtualHost = isForQueue ? queue.VirtualHost : topology.NextVirtualHost(),
-            Priority = (byte)(random.OneIn(3) ? random.Pick(1, 2, 3, 4, 5, 200) : 0),
+            Priority = random.OneIn(3) ? (byte)random.Pick(0, 1, 2, 3, 4, 5, 31, 200, 255) : null,
+            IsStrict = random.OneIn(3),
             TimeToLiveMs = random.OneIn(5) ? random.Next(20) : null,
             DelayMs = random.OneIn(5) ? random.Next(30) : 0,
             Id = random.OneIn(3) ? Encoding.UTF8.GetBytes($"i{random.Next(4)}") : default,

@@ -17,7 +17,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     private static readonly string[] Limits =
     [
         "max-length=2", "max-length=4", "max-length-bytes=20", "message-ttl=20", "expires=60", "delivery-limit=1",
-        "max-failures=2",
+        "max-failures=2", "delayed-retry-type=all delayed-retry-min=3 delayed-retry-max=8",
+        "delayed-retry-type=failed delayed-retry-min=4", "delayed-retry-type=returned delayed-retry-min=5",
         "overflow=reject-publish", "overflow=reject-publish-dlx", "overflow=drop-head",
     ];
 
@@ -42,7 +43,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     public bool HasVirtualHosts { get; } = seed / 27 % 5 == 0;
 
-    /// <summary>Whether queues have the types of RabbitMQ, and the settings in which these types differ.</summary>
+    /// <summary>Whether queues may be quorum queues, and may replace the presets by RabbitMQ's defaults.</summary>
     public bool HasTypes { get; } = seed % 7 < 4;
 
     /// <summary>Whether most queues have small groups, and most messages a group.</summary>
@@ -101,8 +102,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         int name = queue.Utf8.IsEmpty ? 0 : queue.Utf8.Span[0];
         QueueSettings settings = NextSettings(name, random.OneIn(4) ? random.Next(int.MaxValue) : (seed * 7) + name);
         return !HasStream || name != 'b' ? settings
-            : random.OneIn(10) ? settings with { Type = QueueType.Stream }
-            : SettingTable.Rows.Where(row => row.IsOfStreams).Aggregate(
+            : SettingTable.Rows.Where(row => row.IsOf(QueueType.Stream)).Aggregate(
                 EffectiveSettings.DefaultsOf(QueueType.Stream), (stream, row) => row.With(stream, row.Get(settings)));
     }
 
@@ -116,8 +116,13 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
         var own = new Random(random.OneIn(4) ? random.Next(int.MaxValue) : seed + declare.Queue.GetHashCode());
         string arguments = $"{Limits[own.Next(Limits.Length)]} {OtherKeys[own.Next(OtherKeys.Length)]}";
-        QueueDeclaration declaration = Written.Queue((QueueType)own.Next(1, 3), arguments);
-        return declare with { Declaration = declaration, MustExist = declaration.Fault() is not null };
+        QueueDeclaration declaration = Written.Queue((QueueType)own.Next(2), arguments);
+        return declare with
+        {
+            Declaration = declaration,
+            Overrides = new SettingChanges(),
+            MustExist = declaration.Fault() is not null,
+        };
     }
 
     public SettingChanges NextChanges(int oneIn)
@@ -138,11 +143,11 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     private QueueSettings NextSettings(int name, int seedOfSettings)
     {
         var own = new Random(seedOfSettings);
-        var settings = new QueueSettings
+        QueueSettings settings = QueueSettings.Default with
         {
             MaxFailures = HasCircle ? own.Next(1, 4) : own.Next(6),
             RetryDelayMs = own.Next(2) * own.Next(20),
-            RetryFactor = own.Next(1, 4),
+            RetryFactor = own.Next(4) is > 0 and var factor ? factor : null,
             MaxRetryDelayMs = own.Next(100),
             TimeToLiveMs = own.Next(4) == 0 ? own.Next(50) : null,
             MaxPriority = own.Next(2) * own.Next(5),
@@ -152,25 +157,25 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             DeduplicationWindowMs = own.Next(2) * own.Next(100),
             MaxMessages = own.Next(3) == 0 ? own.Next(6) : null,
             MaxBytes = own.Next(6) == 0 ? own.Next(40) : null,
-            Overflow = (QueueOverflow)own.Next(3),
+            Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : QueueOverflow.DropOldest,
             DeadLetters = HasDeadLetters && own.Next(4) != 0 ? NextDeadLetters(own, name) : null,
         };
         settings = !HasTypes ? settings : settings with
         {
-            Type = (QueueType)own.Next(3),
-            CountedFailures = (FailureCounting)own.Next(3),
+            Type = (QueueType)own.Next(2),
+            CountedFailures = (FailureCounting)own.Next(2),
+            DelayedReturns = (DelayedReturns)own.Next(5),
             IsolatePoison = own.Next(2) == 0,
             AllOrNone = own.Next(4) == 0,
             DeadLetterStrategy = HasBroadcast ? DeadLetterStrategy.AtLeastOnce : (DeadLetterStrategy)own.Next(3),
             DeadLetters = HasBroadcast ? new DeadLetterTarget(Utf8Text.Of("amq.fanout"), null) : settings.DeadLetters,
             MaxParked = own.Next(4) == 0 ? own.Next(3) : null,
             MaxMessages = own.Next(2) == 0 ? own.Next(4) : null,
-            Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : (QueueOverflow)own.Next(4),
+            Overflow = own.Next(3) == 0 ? QueueOverflow.Reject : (QueueOverflow)own.Next(3),
         };
 
         // The later rows of the table sometimes get a small value, so a new setting is compared with the model at once.
-        foreach (SettingRow row in SettingTable.Rows
-            .Where(row => row.Setting is > QueueSetting.MaxParked and not QueueSetting.Stream && own.Next(4) == 0))
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.Setting > QueueSetting.MaxParked && own.Next(4) == 0))
         {
             settings = row.With(settings, Math.Clamp(own.Next(40), row.Range.Min, row.Range.Max));
         }
@@ -187,24 +192,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
 
     private IOperation NextPolicyChange()
     {
-        Utf8Text name = Utf8Text.Of(random.OneIn(30) ? "" : random.Pick("p", "q", "r"));
-        if (random.OneIn(2))
-        {
-            return NextRabbitMqPolicyChange($"{name}", isOperator: random.OneIn(3));
-        }
-
-        return random.OneIn(4) ? new DeletePolicy(NextVirtualHost(), name) : new SetPolicy(new Policy(
-            NextVirtualHost(),
-            name,
-            Utf8Text.Of(random.Pick("*", "a", "b*", "*b*", "*c", "", "a*c")),
-            random.Next(3),
-            NextChanges(oneIn: 4)));
-    }
-
-    private IOperation NextRabbitMqPolicyChange(string name, bool isOperator)
-    {
+        (string name, bool isOperator) = (random.OneIn(30) ? "" : random.Pick("p", "q", "r"), random.OneIn(4));
         string definition = $"{random.Pick(Limits)} {random.Pick(isOperator ? Limits : OtherKeys)}";
-        string pattern = random.Pick("", "^a$", "b|x", "^(?!a)", "[c-z]", @"^amq\.", ".{2}");
+        string pattern = random.Pick("", "^a$", "^a$", "^b$", "^x$", "b|x", "^(?!a)", "[c-z]", @"^amq\.", ".{2}");
         return random.OneIn(4)
             ? new DeletePolicy(NextVirtualHost(), Utf8Text.Of(name)) { IsOperator = isOperator }
             : new SetPolicy(Written.Policy(

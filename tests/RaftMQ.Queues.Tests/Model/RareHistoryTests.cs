@@ -17,9 +17,9 @@ public sealed class RareHistoryTests
         _run = _comparison.Model.Runs.Single().Id;
         Do(new ChangeLimits(LimitChanges.To(new EngineLimits { WorkPerAdvance = 4 })));
         DeadLetterTarget target = DeadLetterTarget.Queue("second");
-        Declare("first", new QueueSettings { TimeToLiveMs = 10, MaxPriority = 1, DeadLetters = target });
-        Declare("second", new QueueSettings { TimeToLiveMs = 20, MaxPriority = 1 });
-        Declare("third", new QueueSettings { TimeToLiveMs = 30 });
+        Declare("first", QueueSettings.Default with { TimeToLiveMs = 10, MaxPriority = 1, DeadLetters = target });
+        Declare("second", QueueSettings.Default with { TimeToLiveMs = 20, MaxPriority = 1 });
+        Declare("third", QueueSettings.Default with { TimeToLiveMs = 30 });
         Do(TestEngine.Message("first", "becomes the first message of the second queue") with { Priority = 1 });
         Do(TestEngine.Message("second", "has expired, but is no longer the first"));
         Do(TestEngine.Message("second", "is due last") with { DelayMs = 40 });

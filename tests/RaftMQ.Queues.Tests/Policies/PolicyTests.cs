@@ -55,6 +55,50 @@ public sealed class PolicyTests
     public void A_pattern_is_a_regular_expression(string pattern) =>
         Fill(Classic, "", Written.Policy("max-length=3", pattern)).ShouldBe((3, 0, 0));
 
+    [Theory]
+    [InlineData("^a-b$", "a-b")]
+    [InlineData(@"^a\.b\ \$\\]ü$", @"a.b $\]ü")]
+    [InlineData("^$", "")]
+    [InlineData("^a.b$", null)]
+    [InlineData(@"^a\$", null)]
+    [InlineData(@"^a\d$", null)]
+    [InlineData("^a$|^b$", null)]
+    [InlineData("^ab{2}$", null)]
+    [InlineData("a-b$", null)]
+    public void A_pattern_for_one_name_is_found_by_that_name(string pattern, string? name) =>
+        (Written.Policy("max-length=3", pattern).ExactName?.ToString()).ShouldBe(name);
+
+    [Fact]
+    public void A_policy_for_each_queue_costs_the_same_work_with_few_and_with_many()
+    {
+        _engine.Do(new SetPolicy(Written.Policy("max-length=9999", "^q", priority: -1)));
+        List<long> work = [];
+        for (int i = 100; i < 300; i++)
+        {
+            _engine.Declare($"q.{i}");
+            long ofDeclaration = _engine.Results.Work;
+            _engine.Do(new SetPolicy(Written.Policy($"max-length={i}", $@"^q\.{i}$", name: $"{i}")));
+            work.Add(ofDeclaration + _engine.Results.Work);
+        }
+
+        _engine.Do(new DeletePolicy(0, Utf8Text.Of("299")));
+
+        work.Distinct().ShouldHaveSingleItem();
+        _engine.Engine.Queues().Select(queue => (int)queue.Settings.MaxMessages!)
+            .ShouldBe([.. Enumerable.Range(100, 199), 9_999]);
+    }
+
+    [Theory]
+    [InlineData("delayed-retry-type=sometimes delayed-retry-min=5", "not a valid delayed-retry-type")]
+    [InlineData("delayed-retry-type=all", "add delayed-retry-min")]
+    [InlineData("delayed-retry-type=all delayed-retry-min=5 delayed-retry-max=4", "below delayed-retry-min")]
+    public void A_delayed_retry_that_cannot_work_is_refused(string definition, string why)
+    {
+        Written.Policy("delayed-retry-type=disabled").Define(Written.Table(definition), out string? error).ShouldBeNull();
+
+        error.ShouldNotBeNull().ShouldContain(why);
+    }
+
     [Fact]
     public void An_operator_policy_holds_beside_a_policy_of_the_same_name()
     {

@@ -3,7 +3,7 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Properties;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Routing;
 
@@ -201,10 +201,10 @@ public sealed class RouterTests
     [Fact]
     public void A_policy_gives_settings_to_queues_whose_names_fit()
     {
-        Do(new SetPolicy(Policy("all", "*", 0, 5)));
-        Do(new SetPolicy(Policy("special", "a*", 1, 7)));
+        Do(new SetPolicy(Policy("all", "", 0, 5)));
+        Do(new SetPolicy(Policy("special", "^a", 1, 7)));
         _engine.Declare("ab");
-        _engine.Declare("own", new QueueSettings { MaxFailures = 3 });
+        _engine.Declare("own", QueueSettings.Default with { MaxFailures = 3 });
         Failures().ShouldBe([7, 5, 7, 3]);
 
         Do(new DeletePolicy(0, Utf8Text.Of("special")));
@@ -215,12 +215,8 @@ public sealed class RouterTests
         int[] Failures() => [.. _engine.Engine.Queues().Select(queue => queue.Settings.MaxFailures)];
     }
 
-    private static Policy Policy(string name, string pattern, int priority, int maxFailures) => new(
-        0,
-        Utf8Text.Of(name),
-        Utf8Text.Of(pattern),
-        priority,
-        new SettingChanges().Set(QueueSetting.MaxFailures, maxFailures));
+    private static Policy Policy(string name, string pattern, int priority, int maxFailures) =>
+        Written.Policy($"max-failures={maxFailures}", pattern, priority: priority, name: name);
 
     private RequestResult Do<T>(in T operation)
         where T : IOperation

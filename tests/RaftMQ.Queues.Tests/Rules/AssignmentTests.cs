@@ -54,7 +54,7 @@ public sealed class AssignmentTests
     [Fact]
     public void Messages_of_a_higher_priority_come_first()
     {
-        _engine.Declare("a", new QueueSettings { MaxPriority = 5 });
+        _engine.Declare("a", QueueSettings.Default with { MaxPriority = 5 });
         foreach (byte priority in new byte[] { 0, 9, 5, 1 })
         {
             _engine.Do(TestEngine.Message("a", $"{priority}") with { Priority = priority });
@@ -68,7 +68,7 @@ public sealed class AssignmentTests
     [Fact]
     public void A_poison_message_does_not_get_other_messages_parked()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 4, RetryDelayMs = 0 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 4, RetryDelayMs = 0 });
         PublishMany("a", 10);
         for (uint attempt = 1; _engine.Queue("a").Counters.Accepted < 9; attempt++)
         {
@@ -90,7 +90,7 @@ public sealed class AssignmentTests
                 {
                     if (_engine.BodyOf(delivery.Message) == "0")
                     {
-                        _engine.Do(new EndSession(session, Lost: true));
+                        _engine.Do(new EndSession(session));
                         return;
                     }
                 }
@@ -106,7 +106,7 @@ public sealed class AssignmentTests
     [Fact]
     public void A_suspect_message_waits_a_limited_time_for_an_idle_consumer()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 2, RetryDelayMs = 0 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 2, RetryDelayMs = 0 });
         _engine.Publish("a", "suspect");
         Delivery delivery = _engine.Receive("a").Single();
         _engine.Publish("a", "other");
@@ -122,7 +122,7 @@ public sealed class AssignmentTests
     [Fact]
     public void Without_subscribed_consumers_a_suspect_waits_until_it_is_taken_alone()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 2, RetryDelayMs = 0 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 2, RetryDelayMs = 0 });
         _engine.Publish("a", "suspect");
         _engine.Settle(_engine.Receive("a").Single(), SettleOutcome.Fail);
         _engine.Publish("a", "other");
@@ -138,7 +138,7 @@ public sealed class AssignmentTests
     [Fact]
     public void The_next_active_consumer_waits_until_the_first_has_settled()
     {
-        _engine.Declare("a", new QueueSettings { SingleActiveConsumer = true });
+        _engine.Declare("a", QueueSettings.Default with { Type = QueueType.Quorum, SingleActiveConsumer = true });
         ulong first = _engine.Subscribe("a", consumer: 1, prefetch: 1);
         ulong second = _engine.Subscribe("a", consumer: 2, prefetch: 5, session: 2);
         PublishMany("a", 3);
@@ -156,7 +156,7 @@ public sealed class AssignmentTests
     [Fact]
     public void A_lost_connection_returns_all_in_order_and_counts_failures_only_for_what_was_written()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 10 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 10 });
         PublishMany("a", 10);
         _engine.Subscribe("a", consumer: 1, prefetch: 10);
         Delivery[] held = [.. _engine.Results.Deliveries];
@@ -167,7 +167,7 @@ public sealed class AssignmentTests
                 held[0].Queue,
                 SettleOutcome.Unseen,
                 ReceiptList.Of([.. held.Skip(6).Select(delivery => TestEngine.ReceiptOf(delivery))])));
-        _engine.Do(new EndSession(1, Lost: true));
+        _engine.Do(new EndSession(1));
 
         _engine.Receive("a", max: 10);
         _engine.Delivered().ShouldBe(Enumerable.Range(0, 10).Select(i => $"{i}"));
@@ -241,7 +241,7 @@ public sealed class AssignmentTests
         _engine.Do(new Receive(QueueName.Of("a"), 1, 0) { Consumer = 1, Session = 4 }).Received.DeliveryCount.ShouldBe(1);
         _engine.Queue("a").Consumers.ShouldBe(1);
 
-        _engine.Do(new EndSession(4, Lost: false));
+        _engine.Do(new EndSession(4));
 
         _engine.Queue("a").Ready.ShouldBe(1);
         _engine.Queue("a").Consumers.ShouldBe(0);

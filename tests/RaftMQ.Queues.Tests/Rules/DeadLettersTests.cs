@@ -15,7 +15,7 @@ public sealed class DeadLettersTests
     public void A_rejected_message_goes_to_the_target_and_says_where_it_was()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
 
         _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject).ShouldBe(SettleResult.Done);
@@ -31,7 +31,7 @@ public sealed class DeadLettersTests
     public void A_message_that_failed_too_often_goes_to_the_target()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { MaxFailures = 1, DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare("work", QueueSettings.Default with { MaxFailures = 1, DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
 
         _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Fail);
@@ -43,7 +43,8 @@ public sealed class DeadLettersTests
     public void Expired_messages_go_to_the_target()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare(
+            "work", QueueSettings.Default with { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
 
         _engine.Wait(1_001);
@@ -56,8 +57,9 @@ public sealed class DeadLettersTests
     [Fact]
     public void A_rejected_message_may_follow_a_cycle_of_dead_letter_queues()
     {
-        _engine.Declare("retry", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("work") });
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("retry") });
+        _engine.Declare(
+            "retry", QueueSettings.Default with { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("work") });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("retry") });
         _engine.Publish("work", "1");
         for (int i = 1; i <= 3; i++)
         {
@@ -74,8 +76,8 @@ public sealed class DeadLettersTests
     [Fact]
     public void A_message_that_only_expires_does_not_follow_a_cycle()
     {
-        _engine.Declare("a", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("b") });
-        _engine.Declare("b", new QueueSettings { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("a") });
+        _engine.Declare("a", QueueSettings.Default with { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("b") });
+        _engine.Declare("b", QueueSettings.Default with { TimeToLiveMs = 10, DeadLetters = DeadLetterTarget.Queue("a") });
         _engine.Publish("a", "1");
 
         _engine.Wait(11);
@@ -90,8 +92,8 @@ public sealed class DeadLettersTests
     [InlineData("full", 0)]
     public void A_dead_letter_without_a_target_is_parked(string target, int maxMessages)
     {
-        _engine.Declare("full", new QueueSettings { MaxMessages = maxMessages });
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue(target) });
+        _engine.Declare("full", QueueSettings.Default with { MaxMessages = maxMessages });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue(target) });
         _engine.Publish("work", "1");
 
         _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Discard);
@@ -118,7 +120,8 @@ public sealed class DeadLettersTests
     public void The_routing_key_is_kept_if_the_target_has_none()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { DeadLetters = new DeadLetterTarget(Utf8Text.Of("amq.topic"), null) });
+        _engine.Declare(
+            "work", QueueSettings.Default with { DeadLetters = new DeadLetterTarget(Utf8Text.Of("amq.topic"), null) });
         _engine.Do(new Bind(0, Utf8Text.Of("amq.direct"), Utf8Text.Of("work"), Utf8Text.Of("orders.new")));
         _engine.Do(new Bind(0, Utf8Text.Of("amq.topic"), Utf8Text.Of("dead"), Utf8Text.Of("orders.*")));
         _engine.Do(
@@ -134,10 +137,10 @@ public sealed class DeadLettersTests
     public void A_full_queue_turns_its_oldest_messages_into_dead_letters()
     {
         _engine.Declare("old");
-        _engine.Declare("work", new QueueSettings
+        _engine.Declare("work", QueueSettings.Default with
         {
             MaxMessages = 1,
-            Overflow = QueueOverflow.DeadLetterOldest,
+            Overflow = QueueOverflow.DropOldest,
             DeadLetters = DeadLetterTarget.Queue("old"),
         });
         _engine.Publish("work", "1");
@@ -150,11 +153,12 @@ public sealed class DeadLettersTests
     /// <summary>Interleaving 11: two queues that dead-letter to each other.</summary>
     [Theory]
     [InlineData(QueueOverflow.Reject)]
-    [InlineData(QueueOverflow.DeadLetterOldest)]
+    [InlineData(QueueOverflow.DropOldest)]
     public void A_message_that_expires_into_a_full_queue_is_not_lost_and_does_not_cycle(QueueOverflow overflow)
     {
-        _engine.Declare("home", new QueueSettings { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("full") });
-        _engine.Declare("full", new QueueSettings
+        _engine.Declare(
+            "home", QueueSettings.Default with { TimeToLiveMs = 1_000, DeadLetters = DeadLetterTarget.Queue("full") });
+        _engine.Declare("full", QueueSettings.Default with
         {
             MaxMessages = 1,
             Overflow = overflow,
@@ -175,7 +179,7 @@ public sealed class DeadLettersTests
     public void A_repeated_take_tells_the_origin_again()
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("work", "1");
         _engine.Settle(_engine.Receive("work").Single(), SettleOutcome.Reject);
         Origin origin = _engine.Receive("dead", key: "key").Single().Origin.ShouldNotBeNull();
@@ -189,7 +193,7 @@ public sealed class DeadLettersTests
         _engine.Engine.Limits.MaxMessagesPerPurge.ShouldBeGreaterThan(2);
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessagesPerPurge, 2)));
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings { DeadLetters = DeadLetterTarget.Queue("dead") });
+        _engine.Declare("work", QueueSettings.Default with { DeadLetters = DeadLetterTarget.Queue("dead") });
         _engine.Publish("dead", "own");
         for (int i = 0; i < 3; i++)
         {
@@ -216,11 +220,11 @@ public sealed class DeadLettersTests
     [Theory]
     [InlineData(QueueOverflow.Reject)]
     [InlineData(QueueOverflow.DropOldest)]
-    [InlineData(QueueOverflow.DeadLetterOldest)]
+    [InlineData(QueueOverflow.DropOldest)]
     public void A_dead_letter_does_not_go_back_to_a_full_queue(QueueOverflow overflow)
     {
         _engine.Declare("dead");
-        _engine.Declare("work", new QueueSettings
+        _engine.Declare("work", QueueSettings.Default with
         {
             MaxMessages = 1,
             Overflow = overflow,
@@ -238,10 +242,10 @@ public sealed class DeadLettersTests
 
     [Theory]
     [InlineData(QueueOverflow.DropOldest)]
-    [InlineData(QueueOverflow.DeadLetterOldest)]
+    [InlineData(QueueOverflow.DropOldest)]
     public void A_redrive_leaves_messages_parked_that_a_full_queue_would_give_up(QueueOverflow overflow)
     {
-        _engine.Declare("work", new QueueSettings { MaxMessages = 2, Overflow = overflow });
+        _engine.Declare("work", QueueSettings.Default with { MaxMessages = 2, Overflow = overflow });
         for (int i = 0; i < 3; i++)
         {
             _engine.Publish("work", $"{i}");
@@ -258,29 +262,31 @@ public sealed class DeadLettersTests
     }
 
     [Fact]
-    public void A_transaction_replaces_a_message_in_a_full_queue()
+    public void A_transaction_replaces_a_message_when_its_queue_has_space()
     {
-        uint work = _engine.Declare("work", new QueueSettings { MaxMessages = 1 });
+        uint work = _engine.Declare("work", QueueSettings.Default with { MaxMessages = 1 });
         _engine.Publish("work", "in");
         Delivery received = _engine.Receive("work").Single();
         _engine.Publish("work", "next");
         Transaction transaction = Replace(work, received, TestEngine.Message("work", "out"));
+        _engine.Do(transaction).Refusal.ShouldBe(Refusal.QueueFull, "the delivered message does not count, so it frees no space");
+        _engine.Receive("work").ShouldHaveSingleItem();
 
         RequestResult result = _engine.Do(transaction, "key");
 
         result.Refusal.ShouldBe(Refusal.None);
-        _engine.Queue("work").Ready.ShouldBe(2);
+        (_engine.Queue("work").Ready, _engine.Queue("work").Held).ShouldBe((1, 1));
         RequestResult published = _engine.Results.Published.ShouldHaveSingleItem();
         _engine.Do(transaction, "key").IsDuplicate.ShouldBeTrue();
         _engine.Results.Published.ShouldHaveSingleItem().Published.Id.ShouldBe(published.Published.Id);
-        _engine.Queue("work").Ready.ShouldBe(2);
+        _engine.Queue("work").Ready.ShouldBe(1);
     }
 
     /// <summary>Interleaving 9: the lease has expired, and another consumer has the message.</summary>
     [Fact]
     public void A_transaction_with_a_stale_receipt_publishes_nothing()
     {
-        uint work = _engine.Declare("work", new QueueSettings { RetryDelayMs = 0 });
+        uint work = _engine.Declare("work", QueueSettings.Default with { RetryDelayMs = 0 });
         _engine.Declare("out");
         _engine.Publish("work", "1");
         Delivery late = _engine.Receive("work", leaseMs: 1_000).Single();

@@ -9,7 +9,7 @@ namespace RaftMQ.Queues.Tests.Rules;
 public sealed class GroupingTests
 {
     private static readonly QueueName _queue = QueueName.Of("q");
-    private static readonly QueueSettings _ordered = new() { MaxPerGroup = 1, IsolatePoison = false };
+    private static readonly QueueSettings _ordered = QueueSettings.Default with { MaxPerGroup = 1, IsolatePoison = false };
     private readonly TestEngine _engine = new();
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class GroupingTests
     }
 
     [Theory]
-    [InlineData(QueueType.Native)]
+    [InlineData(QueueType.Quorum)]
     [InlineData(QueueType.Classic)]
     public void A_full_queue_drops_blocked_messages_first_if_they_are_older_and_a_purge_removes_them(QueueType type)
     {

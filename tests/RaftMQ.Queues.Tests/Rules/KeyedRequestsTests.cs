@@ -31,7 +31,7 @@ public sealed class KeyedRequestsTests
     }
 
     [Fact]
-    public void The_end_of_a_run_returns_its_messages_without_a_failure_and_skips_its_late_batches()
+    public void The_end_of_a_run_returns_its_messages_without_a_delay_and_skips_its_late_batches()
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
@@ -45,7 +45,7 @@ public sealed class KeyedRequestsTests
 
         Delivery delivery = _engine.Results.Deliveries.ShouldHaveSingleItem();
         delivery.Holder.ShouldBe(next);
-        delivery.Message.Failures.ShouldBe(0);
+        delivery.Message.Failures.ShouldBe(1);
         _engine.Apply(Batch(ended, 4, "late"));
         _engine.Results.IsSkipped.ShouldBeTrue();
     }
@@ -87,7 +87,7 @@ public sealed class KeyedRequestsTests
         _engine.Subscribe("a", consumer: 1, prefetch: 1, session: 1);
         _engine.Do(new Receive(QueueName.Of("a"), 1, 1_000)).Refusal.ShouldBe(Refusal.Locked);
 
-        _engine.Do(new EndSession(1, Lost: false));
+        _engine.Do(new EndSession(1));
 
         _engine.Engine.FindQueue(QueueName.Of("a")).ShouldBeNull();
         _engine.Results.EndedConsumers.ShouldBeEmpty();
@@ -191,7 +191,7 @@ public sealed class KeyedRequestsTests
     [Fact]
     public void A_queue_that_deduplicates_stores_an_id_once_in_its_window()
     {
-        _engine.Declare("a", new QueueSettings { DeduplicationWindowMs = 1_000 });
+        _engine.Declare("a", QueueSettings.Default with { DeduplicationWindowMs = 1_000 });
         Publish publish = TestEngine.Message("a", "1") with { Id = Encoding.UTF8.GetBytes("order 7") };
         RequestResult first = _engine.Do(publish);
 
@@ -213,7 +213,7 @@ public sealed class KeyedRequestsTests
             Request.Encode(TestEngine.Message("a", "1")),
             Request.Encode(TestEngine.Message("missing", "2") with { MustRoute = true }),
             Request.Encode(TestEngine.Message("a", "3")),
-            Request.Encode(new EndSession(1, Lost: true)),
+            Request.Encode(new EndSession(1)),
         ];
 
         _engine.DoTogether(requests);

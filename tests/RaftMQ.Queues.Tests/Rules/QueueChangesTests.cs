@@ -3,6 +3,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
@@ -13,7 +14,7 @@ public sealed class QueueChangesTests
     private readonly TestEngine _engine = new();
 
     private static readonly QueueSetting[] _numbers =
-        [.. Enum.GetValues<QueueSetting>().Except([QueueSetting.None, QueueSetting.DeadLetters, QueueSetting.Stream])];
+        [.. Enum.GetValues<QueueSetting>().Except([QueueSetting.None, QueueSetting.DeadLetters])];
 
     public static TheoryData<QueueSetting> Settings => [.. _numbers];
 
@@ -94,21 +95,25 @@ public sealed class QueueChangesTests
 
         _engine.Do(new DeclareQueue(Name, QueueSettings.Default)).Refusal.ShouldBe(Refusal.None);
         _engine.Do(new DeclareQueue(Name, _engine.Queue("a").Settings)).Refusal.ShouldBe(Refusal.None);
-        _engine.Do(new DeclareQueue(Name, new QueueSettings { MaxMessages = 6 })).Refusal.ShouldBe(Refusal.SettingsDiffer);
+        _engine.Do(new DeclareQueue(Name, QueueSettings.Default with { MaxMessages = 6 }))
+            .Refusal.ShouldBe(Refusal.SettingsDiffer);
 
-        _engine.Queue("a").Declared.ShouldBe(QueueSettings.Default);
+        _engine.Queue("a").Layers.Overrides.IsEmpty.ShouldBeTrue();
     }
 
     [Fact]
-    public void A_change_does_not_copy_the_values_of_a_policy_into_the_queue()
+    public void A_declaration_is_compared_without_presets_and_overrides()
     {
-        DeclareUnderPolicy();
-        SettingChanges changes = SettingChanges.To(_engine.Queue("a").Settings).Set(QueueSetting.MaxFailures, 3);
+        _engine.Declare("a");
+        _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.MaxMessages, 5)));
 
-        _engine.Do(new ChangeQueue(Name, changes));
+        Declare(Written.Queue(QueueType.Classic)).ShouldBe(Refusal.None);
+        Declare(QueueDeclaration.WithPresets(QueueType.Classic)).ShouldBe(Refusal.None);
+        Declare(Written.Queue(QueueType.Classic, "max-length=5")).ShouldBe(Refusal.SettingsDiffer);
+        Declare(Written.Queue(QueueType.Quorum)).ShouldBe(Refusal.SettingsDiffer);
+        _engine.Queue("a").Settings.ShouldBe(QueueSettings.Default with { MaxMessages = 5 });
 
-        _engine.Do(new DeletePolicy(0, Utf8Text.Of("all")));
-        _engine.Queue("a").Settings.ShouldBe(new QueueSettings { MaxFailures = 3 });
+        Refusal Declare(QueueDeclaration declaration) => _engine.Do(new DeclareQueue(Name, declaration)).Refusal;
     }
 
     [Fact]
@@ -124,7 +129,7 @@ public sealed class QueueChangesTests
     }
 
     [Fact]
-    public void The_settings_of_a_queue_count_as_memory_while_they_are_no_defaults()
+    public void The_settings_of_a_queue_count_as_memory_while_they_are_overridden()
     {
         _engine.Declare("a");
         long before = _engine.Engine.Used(0, Resource.MemoryBytes);
@@ -132,15 +137,16 @@ public sealed class QueueChangesTests
         _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.MaxMessages, 5)));
         (_engine.Engine.Used(0, Resource.MemoryBytes) - before).ShouldBeGreaterThan(450);
 
-        _engine.Do(new ChangeQueue(Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)));
+        _engine.Do(new ChangeQueue(Name, new SettingChanges()) { Removed = [QueueSetting.MaxMessages] });
         _engine.Engine.Used(0, Resource.MemoryBytes).ShouldBe(before);
     }
 
     private void DeclareUnderPolicy()
     {
         _engine.Declare("a");
-        var settings = new QueueSettings { MaxMessages = 5, DeadLetters = DeadLetterTarget.Queue("dead") };
-        _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("all"), Utf8Text.Of("*"), 0, SettingChanges.To(settings))));
+        QueueSettings settings = QueueSettings.Default with { MaxMessages = 5, DeadLetters = DeadLetterTarget.Queue("dead") };
+        var all = new Policy(0, Utf8Text.Of("all"), default, 0, PolicyScope.Queues);
+        _engine.Do(new SetPolicy(all.Define(SettingChanges.To(settings), out _)!));
         _engine.Queue("a").Settings.ShouldBe(settings);
     }
 }

@@ -153,7 +153,7 @@ public sealed class SettlingTests
     {
         _engine.Declare(
             "a",
-            new QueueSettings
+            QueueSettings.Default with
             {
                 MaxFailures = 3,
                 RetryDelayMs = 1_000,
@@ -204,7 +204,7 @@ public sealed class SettlingTests
     public void A_purge_goes_on_where_it_stopped_and_spares_newer_messages()
     {
         _engine.Do(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMessagesPerPurge, 2)));
-        _engine.Declare("a", new QueueSettings { MaxPriority = 2 });
+        _engine.Declare("a", QueueSettings.Default with { MaxPriority = 2 });
         for (int i = 0; i < 5; i++)
         {
             _engine.Do(TestEngine.Message("a", $"{i}") with { Priority = (byte)(i % 3), DelayMs = i % 2 });

@@ -2,6 +2,7 @@ using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
+using RaftMQ.Queues.Tests.Settings;
 
 namespace RaftMQ.Queues.Tests.Rules;
 
@@ -71,22 +72,25 @@ public sealed class TimeStepsTests
     }
 
     [Fact]
-    public void A_shorter_time_to_live_holds_for_old_messages_too()
+    public void A_shorter_time_to_live_applies_only_to_new_messages()
     {
         _engine.Declare("a");
         _engine.Publish("a", "1");
         _engine.Wait(1_000);
 
         _engine.Do(new ChangeQueue(QueueName.Of("a"), new SettingChanges().Set(QueueSetting.TimeToLiveMs, 500)));
-        _engine.Wait(0);
+        _engine.Publish("a", "2");
+        _engine.Wait(501);
 
-        _engine.Queue("a").Ready.ShouldBe(0);
+        _engine.Receive("a").ShouldHaveSingleItem().Position.ShouldBe(Position.Of(0, 1));
+        _engine.Wait(0);
+        _engine.Queue("a").Counters.Expired.ShouldBe(1);
     }
 
     [Fact]
     public void An_unused_queue_is_deleted_and_a_declaration_counts_as_use()
     {
-        var settings = new QueueSettings { ExpiresUnusedMs = 1_000 };
+        QueueSettings settings = QueueSettings.Default with { ExpiresUnusedMs = 1_000 };
         uint id = _engine.Declare("a", settings);
         _engine.Wait(900);
         _engine.Declare("a", settings).ShouldBe(id);
@@ -100,7 +104,7 @@ public sealed class TimeStepsTests
     [Fact]
     public void A_queue_does_not_expire_while_a_receive_holds_a_message()
     {
-        _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
+        _engine.Declare("a", QueueSettings.Default with { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");
         Delivery received = _engine.Receive("a", leaseMs: 1_000).Single();
 
@@ -118,7 +122,7 @@ public sealed class TimeStepsTests
     [InlineData(false)]
     public void The_time_of_an_unused_queue_starts_when_the_hold_of_a_receive_ends(bool isAccepted)
     {
-        _engine.Declare("a", new QueueSettings { ExpiresUnusedMs = 1_500 });
+        _engine.Declare("a", QueueSettings.Default with { ExpiresUnusedMs = 1_500 });
         _engine.Publish("a", "1");
         Delivery received = _engine.Receive("a", leaseMs: isAccepted ? 30_000 : 1_000).Single();
 
@@ -142,7 +146,7 @@ public sealed class TimeStepsTests
 
         if (byPolicy)
         {
-            _engine.Do(new SetPolicy(new Policy(0, Utf8Text.Of("all"), Utf8Text.Of("*"), 0, expiry)));
+            _engine.Do(new SetPolicy(Written.Policy("expires=1500")));
         }
         else
         {
@@ -155,7 +159,7 @@ public sealed class TimeStepsTests
     [Fact]
     public void An_auto_delete_queue_is_deleted_with_its_last_consumer()
     {
-        _engine.Declare("a", new QueueSettings { AutoDelete = true });
+        _engine.Declare("a", QueueSettings.Default with { AutoDelete = true });
         _engine.Subscribe("a", consumer: 1, prefetch: 1);
         _engine.Subscribe("a", consumer: 2, prefetch: 1);
         _engine.Do(new Cancel(1, ReturnHeld: false));
@@ -168,9 +172,9 @@ public sealed class TimeStepsTests
     [Fact]
     public void Equal_settings_are_accepted_and_different_ones_are_named()
     {
-        _engine.Declare("a", new QueueSettings { MaxFailures = 3 });
+        _engine.Declare("a", QueueSettings.Default with { MaxFailures = 3 });
 
-        RequestResult result = _engine.Do(new DeclareQueue(QueueName.Of("a"), new QueueSettings { MaxFailures = 4 }));
+        RequestResult result = _engine.Do(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default with { MaxFailures = 4 }));
 
         result.ShouldBe(new RequestResult { Refusal = Refusal.SettingsDiffer, Setting = QueueSetting.MaxFailures, Limit = 3 });
     }

@@ -11,8 +11,7 @@ public sealed class EffectiveSettingsTests
     public void Each_setting_has_its_row_and_each_row_its_own_property()
     {
         SettingTable.Rows.Select(row => row.Setting).ShouldBe(Enum.GetValues<QueueSetting>().Skip(1));
-        SettingTable.Rows.Select(row => row.Setting == QueueSetting.Stream ? "IsStream" : $"{row.Setting}")
-            .Append("Type").Append("Item").Append("Default")
+        SettingTable.Rows.Select(row => $"{row.Setting}").Concat(["Type", "IsStream", "LimitsApplyToParked", "Item", "Default"])
             .ShouldBe(typeof(QueueSettings).GetProperties().Select(property => property.Name), ignoreOrder: true);
         SettingTable.Keys.Select(each => each.Key.Name).ShouldBeUnique();
     }
@@ -24,19 +23,18 @@ public sealed class EffectiveSettingsTests
         {
             Type = Classic,
             MaxFailures = 0,
-            CountedFailures = FailureCounting.None,
             RetryDelayMs = 0,
             IsolatePoison = false,
             AllOrNone = false,
             DeadLetterStrategy = DeadLetterStrategy.AtMostOnce,
             Overflow = QueueOverflow.DropOldest,
             MaxParked = 10_000,
-            ConsumerTimeoutMs = 1_800_000,
+            ConsumerTimeoutMs = null,
         };
 
         Written.Queue(Classic).Settings.ShouldBe(classic);
         Written.Queue(Quorum).Settings
-            .ShouldBe(classic with { Type = Quorum, MaxFailures = 21, CountedFailures = FailureCounting.AllReturns });
+            .ShouldBe(classic with { Type = Quorum, MaxFailures = 21, ConsumerTimeoutMs = 1_800_000 });
     }
 
     [Theory]
@@ -55,9 +53,7 @@ public sealed class EffectiveSettingsTests
     [InlineData(Quorum, "delivery-limit=2147483647", "", "", "maxFailures", 0L)]
     [InlineData(Classic, "retry-delay=5", "retry-delay=3", "", "retryDelayMs", 5L)]
     [InlineData(Classic, "", "all-or-none=true", "", "allOrNone", 1L)]
-    [InlineData(Classic, "max-failures=3", "", "", "countedFailures", (long)FailureCounting.AllReturns)]
-    [InlineData(Classic, "", "retry-delay=3", "", "countedFailures", (long)FailureCounting.AllReturns)]
-    [InlineData(Classic, "counted-failures=failures", "max-failures=3", "", "countedFailures", (long)FailureCounting.Failures)]
+    [InlineData(Quorum, "", "counted-failures=all-but-nacks", "", "countedFailures", (long)FailureCounting.AllButNacks)]
     public void A_value_is_merged_as_its_row_says(
         QueueType type, string arguments, string policy, string ofOperator, string setting, long value) =>
         SettingTable.Rows.Single(row => row.Name == setting).Get(Of(type, arguments, policy, ofOperator)).ShouldBe(value);
@@ -66,10 +62,9 @@ public sealed class EffectiveSettingsTests
     [InlineData(Classic, "overflow=reject-publish", "overflow=drop-head", "", QueueOverflow.Reject)]
     [InlineData(Quorum, "overflow=reject-publish", "overflow=drop-head", "", QueueOverflow.DropOldest)]
     [InlineData(Classic, "", "overflow=drop-head", "overflow=reject-publish", QueueOverflow.Reject)]
-    [InlineData(Classic, "overflow=drop-head", "dead-letter-exchange=x", "", QueueOverflow.DeadLetterOldest)]
+    [InlineData(Classic, "overflow=drop-head", "dead-letter-exchange=x", "", QueueOverflow.DropOldest)]
     [InlineData(Classic, "overflow=reject-publish-dlx", "dead-letter-exchange=x", "", QueueOverflow.RejectAndDeadLetter)]
-    [InlineData(Classic, "overflow=reject-publish-dlx", "", "", QueueOverflow.Reject)]
-    [InlineData(Quorum, "overflow=reject-publish-dlx", "dead-letter-exchange=x", "", QueueOverflow.DeadLetterOldest)]
+    [InlineData(Quorum, "overflow=reject-publish-dlx", "dead-letter-exchange=x", "", QueueOverflow.DropOldest)]
     public void The_overflow_mode_is_derived_after_the_merge(
         QueueType type, string arguments, string policy, string ofOperator, QueueOverflow overflow) =>
         Of(type, arguments, policy, ofOperator).Overflow.ShouldBe(overflow);
@@ -77,9 +72,8 @@ public sealed class EffectiveSettingsTests
     [Theory]
     [InlineData(Quorum, AtLeastOnce, "overflow=reject-publish dead-letter-exchange=x", DeadLetterStrategy.AtLeastOnce)]
     [InlineData(Quorum, AtLeastOnce, "dead-letter-exchange=x", DeadLetterStrategy.AtMostOnce)]
-    [InlineData(Quorum, AtLeastOnce, "overflow=reject-publish", DeadLetterStrategy.AtMostOnce)]
     [InlineData(Classic, "park-dead-letters=true", "", DeadLetterStrategy.Park)]
-    public void At_least_once_needs_reject_publish_and_an_exchange(
+    public void At_least_once_needs_reject_publish(
         QueueType type, string arguments, string policy, DeadLetterStrategy strategy) =>
         Of(type, arguments, policy).DeadLetterStrategy.ShouldBe(strategy);
 
@@ -88,40 +82,94 @@ public sealed class EffectiveSettingsTests
         Of(Classic, "dead-letter-exchange=own", "dead-letter-exchange=other dead-letter-routing-key=key").DeadLetters
             .ShouldBe(new DeadLetterTarget(Utf8Text.Of("own"), Utf8Text.Of("key")));
 
-    [Fact]
-    public void A_policy_of_v1_only_replaces_defaults_and_its_limit_drops_nothing()
+    [Theory]
+    [InlineData("", "", null, "", 10L, SettingOrigin.Preset)]
+    [InlineData("", "max-failures=30", null, "", 30L, SettingOrigin.Policy)]
+    [InlineData("", "", null, "max-failures=30", 10L, SettingOrigin.Preset)]
+    [InlineData("", "", null, "max-failures=3", 3L, SettingOrigin.OperatorPolicy)]
+    [InlineData("unknown=1", "", null, "", 0L, SettingOrigin.Default)]
+    [InlineData("unknown=1", "", null, "max-failures=30", 30L, SettingOrigin.OperatorPolicy)]
+    [InlineData("max-failures=5", "max-failures=5", null, "", 5L, SettingOrigin.Argument)]
+    [InlineData("max-failures=5", "max-failures=4", null, "", 4L, SettingOrigin.Policy)]
+    [InlineData("max-failures=5", "max-failures=4", 9L, "", 9L, SettingOrigin.Override)]
+    [InlineData("max-failures=5", "max-failures=4", 0L, "", 0L, SettingOrigin.Override)]
+    [InlineData("max-failures=5", "", 5L, "max-failures=7", 5L, SettingOrigin.Override)]
+    [InlineData("max-failures=5", "max-failures=4", 0L, "max-failures=7", 7L, SettingOrigin.OperatorPolicy)]
+    public void Each_value_names_the_layer_that_has_set_it(
+        string arguments, string policy, long? overridden, string ofOperator, long value, SettingOrigin origin)
     {
-        SettingChanges settings = new SettingChanges().Set(QueueSetting.MaxMessages, 3).Set(QueueSetting.TimeToLiveMs, 5);
-        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, settings);
+        SettingLayers layers = LayersOf(Classic, arguments, policy, ofOperator);
+        layers = arguments.Length == 0 ? layers with { Declaration = QueueDeclaration.WithPresets(Classic) } : layers;
 
-        QueueSettings merged = EffectiveSettings.Of(Written.Queue(Classic, "message-ttl=9"), policy, null);
+        var effective = new EffectiveSettings(
+            overridden is null ? layers : layers.With(new SettingChanges().Set(QueueSetting.MaxFailures, overridden)));
 
-        (merged.MaxMessages, merged.TimeToLiveMs, merged.Overflow).ShouldBe((3, 9, QueueOverflow.Reject));
+        (effective.Values[QueueSetting.MaxFailures], effective.OriginOf(QueueSetting.MaxFailures)).ShouldBe((value, origin));
     }
 
     [Theory]
-    [InlineData("", 5, 5)]
-    [InlineData("max-length-bytes=5", 5, 5)]
-    [InlineData("max-length-bytes=9", 5, 5)]
-    [InlineData("", 500, 100)]
-    public void A_change_can_lower_the_retention_that_a_policy_gives_a_stream(string arguments, long changed, long effective)
+    [InlineData(Classic, "max-length=5", "")]
+    [InlineData(Classic, "max-length=5 dead-letter-exchange=x", "overflow=reject-publish-dlx message-ttl=7")]
+    [InlineData(Quorum, $"{AtLeastOnce} overflow=reject-publish dead-letter-exchange=x", "delivery-limit=3")]
+    [InlineData(Quorum, "delayed-retry-type=failed delayed-retry-min=5", "")]
+    [InlineData(QueueType.Stream, "max-length-bytes=9", "max-length-bytes=100")]
+    public void An_override_changes_only_its_setting_and_can_be_removed(QueueType type, string arguments, string policy)
     {
-        Policy policy = Written.Policy("max-length-bytes=100");
-        QueueDeclaration stream = Written.Queue(QueueType.Stream, arguments);
-        EffectiveSettings.Of(stream, policy, null).MaxBytes.ShouldBe(100);
+        SettingLayers declared = LayersOf(type, arguments, policy);
+        QueueSettings before = declared.ToSettings();
+        foreach (SettingRow row in SettingTable.Rows.Where(row => row.IsOf(type) && row.Setting != QueueSetting.DeadLetters))
+        {
+            foreach (long value in (long[])[row.Range.Min, row.Range.Min + 1, row.Range.Max])
+            {
+                SettingLayers changed = declared.With(new SettingChanges().Set(row.Setting, value));
 
-        stream = stream.With(new SettingChanges().Set(QueueSetting.MaxBytes, changed), policy);
-
-        EffectiveSettings.Of(stream, policy, null).MaxBytes.ShouldBe(effective);
+                (changed.ToSettings() with { LimitsApplyToParked = true }).ShouldBe(row.With(before, value));
+                changed.With(new SettingChanges(), removed: [row.Setting]).ShouldBe(declared);
+            }
+        }
     }
 
-    [Fact]
-    public void A_native_queue_with_a_limit_still_refuses_under_a_lower_limit_of_RabbitMQ()
-    {
-        QueueSettings merged = EffectiveSettings.Of(
-            QueueDeclaration.Of(new QueueSettings { MaxMessages = 8 }), Written.Policy("max-length=3"), null);
+    [Theory]
+    [InlineData(Classic, "max-length=3")]
+    [InlineData(Quorum, "max-length=3 overflow=reject-publish-dlx")]
+    public void A_queue_with_the_presets_refuses_under_the_limit_of_a_policy(QueueType type, string policy) =>
+        new SettingLayers(QueueDeclaration.WithPresets(type)) { Policy = Written.Policy(policy) }.ToSettings()
+            .ShouldBe(QueueDeclaration.WithPresets(type).Settings with { MaxMessages = 3, Overflow = QueueOverflow.Reject });
 
-        merged.ShouldBe(new QueueSettings { MaxMessages = 3, Overflow = QueueOverflow.Reject });
+    [Theory]
+    [InlineData("delayed-retry-type=all delayed-retry-min=5", "", "", DelayedReturns.All, 5, 5)]
+    [InlineData("delayed-retry-type=all delayed-retry-min=5 retry-delay=2 max-retry-delay=3", "", "", DelayedReturns.All, 5, 5)]
+    [InlineData("delayed-retry-min=5", "delayed-retry-type=failed delayed-retry-min=7", "", DelayedReturns.Failed, 5, 5)]
+    [InlineData(
+        "delayed-retry-type=all delayed-retry-min=9 delayed-retry-max=90", "delayed-retry-type=returned delayed-retry-min=7",
+        "delayed-retry-max=50", DelayedReturns.Returned, 7, 50)]
+    public void The_delayed_retry_of_RabbitMQ_is_a_linear_retry_delay_that_counts_no_nack(
+        string arguments, string policy, string ofOperator, DelayedReturns returns, long minMs, long maxMs) =>
+        Of(Quorum, arguments, policy, ofOperator).ShouldBe(EffectiveSettings.DefaultsOf(Quorum) with
+        {
+            DelayedReturns = returns,
+            RetryDelayMs = minMs,
+            MaxRetryDelayMs = maxMs,
+            RetryFactor = null,
+            CountedFailures = FailureCounting.AllButNacks,
+        });
+
+    [Theory]
+    [InlineData(Quorum, "delayed-retry-type=all", "delayedReturns")]
+    [InlineData(Quorum, "delayed-retry-min=5", "delayed-retry-min")]
+    [InlineData(Classic, "delayed-retry-type=all", "x-delayed-retry-type")]
+    [InlineData(Quorum, "consumer-disconnected-timeout=5", "x-consumer-disconnected-timeout")]
+    [InlineData(Classic, "group-by-routing-key=true", "groupByRoutingKey")]
+    [InlineData(Classic, "overflow=reject-publish-dlx", "overflow")]
+    [InlineData(Quorum, "overflow=reject-publish-dlx dead-letter-exchange=x", "reject-publish-dlx")]
+    [InlineData(Quorum, $"{AtLeastOnce} dead-letter-exchange=x", "at-least-once")]
+    [InlineData(Quorum, $"{AtLeastOnce} overflow=reject-publish", "deadLetterStrategy")]
+    public void An_argument_that_cannot_act_is_named(QueueType type, string arguments, string named)
+    {
+        var effective = new EffectiveSettings(LayersOf(type, arguments));
+
+        effective.Idle.ShouldHaveSingleItem().ShouldStartWith(named);
+        (effective.Values.RetryDelayMs, effective.Values.CountedFailures).ShouldBe((0, FailureCounting.AllReturns));
     }
 
     [Theory]
@@ -135,6 +183,9 @@ public sealed class EffectiveSettingsTests
     [InlineData(Quorum, "max-priority=3", "x-max-priority")]
     [InlineData(Quorum, "queue-mode=lazy", "x-queue-mode")]
     [InlineData(Quorum, "quorum-initial-group-size=0", "x-quorum-initial-group-size")]
+    [InlineData(Quorum, "delayed-retry-type=sometimes", "x-delayed-retry-type")]
+    [InlineData(Quorum, "delayed-retry-min=0", "x-delayed-retry-min")]
+    [InlineData(Classic, "delayed-retry-type=sometimes delayed-retry-max=0 consumer-disconnected-timeout=5", null)]
     [InlineData(Quorum, "delivery-limit=many unknown=1 max-in-memory-length=0", null)]
     public void Arguments_are_checked_for_the_type(QueueType type, string arguments, string? refused) =>
         (Written.Queue(type, arguments).Fault()?.Argument).ShouldBe(refused);
@@ -149,63 +200,13 @@ public sealed class EffectiveSettingsTests
     public void A_second_declaration_is_compared_by_its_arguments(QueueType type, string first, string second, string? differs) =>
         (Written.Queue(type, first).Difference(Written.Queue(type, second))?.Name).ShouldBe(differs);
 
-    [Fact]
-    public void A_change_through_v1_replaces_the_argument_and_keeps_the_others()
-    {
-        QueueDeclaration changed = Written.Queue(Classic, "max-length=5 message-ttl=7 unknown=1")
-            .With(new SettingChanges().Set(QueueSetting.MaxMessages, 9).Set(QueueSetting.TimeToLiveMs, null));
-
-        changed.CurrentArguments.ShouldBe(Written.Queue(Classic, "unknown=1 max-length=9 overflow=reject-publish").Arguments);
-        changed.Settings.ShouldBe(Written.Queue(Classic, "max-length=9 overflow=reject-publish").Settings);
-    }
-
-    [Theory]
-    [InlineData(Classic, "", QueueOverflow.Reject)]
-    [InlineData(Quorum, "max-length=5000", QueueOverflow.Reject)]
-    [InlineData(Classic, "overflow=drop-head", QueueOverflow.DropOldest)]
-    public void A_limit_of_v1_drops_messages_only_if_a_mode_says_so(QueueType type, string arguments, QueueOverflow overflow)
-    {
-        SettingChanges limit = new SettingChanges().Set(QueueSetting.MaxBytes, 100);
-        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, limit);
-
-        Written.Queue(type, arguments).With(limit).Settings.Overflow.ShouldBe(overflow);
-        EffectiveSettings.Of(Written.Queue(type, arguments), policy, null).Overflow.ShouldBe(overflow);
-    }
-
-    [Theory]
-    [InlineData(Classic)]
-    [InlineData(Native)]
-    public void A_change_that_names_an_overflow_mode_gets_it_under_a_policy(QueueType type)
-    {
-        QueueDeclaration queue = type == Native ? QueueDeclaration.Default : Written.Queue(type);
-        SettingChanges reject = new SettingChanges().Set(QueueSetting.Overflow, (long)QueueOverflow.Reject);
-        var ofV1 = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("*"), 0, new SettingChanges().Set(QueueSetting.MaxMessages, 9));
-
-        OverflowAfter(reject, Written.Policy("max-length=9")).ShouldBe(QueueOverflow.Reject);
-        OverflowAfter(reject.Set(QueueSetting.MaxMessages, 500), ofV1).ShouldBe(QueueOverflow.Reject);
-
-        QueueOverflow OverflowAfter(SettingChanges changes, Policy policy) =>
-            EffectiveSettings.Of(queue.With(changes, policy), policy, null).Overflow;
-    }
-
-    [Theory]
-    [InlineData("", QueueSetting.RetryDelayMs, 5_000L, 0L)]
-    [InlineData("", QueueSetting.MaxMessages, 5L, null)]
-    [InlineData("max-length=7", QueueSetting.MaxMessages, 5L, 7L)]
-    [InlineData("message-ttl=7", QueueSetting.TimeToLiveMs, null, 7L)]
-    [InlineData("max-length=7", QueueSetting.Overflow, (long)QueueOverflow.Reject, (long)QueueOverflow.DropOldest)]
-    public void A_change_through_v1_can_be_undone(string arguments, QueueSetting setting, long? value, long? former)
-    {
-        QueueDeclaration written = Written.Queue(Classic, arguments);
-        QueueDeclaration changed = written.With(new SettingChanges().Set(setting, value));
-        changed.Difference(written).ShouldNotBeNull();
-
-        changed.With(new SettingChanges().Set(setting, former)).ShouldBe(written);
-    }
-
     private static QueueSettings Of(QueueType type, string arguments, string policy, string ofOperator = "") =>
-        EffectiveSettings.Of(
-            Written.Queue(type, arguments),
-            policy.Length == 0 ? null : Written.Policy(policy),
-            ofOperator.Length == 0 ? null : Written.Policy(ofOperator, isOperator: true));
+        LayersOf(type, arguments, policy, ofOperator).ToSettings();
+
+    private static SettingLayers LayersOf(QueueType type, string arguments, string policy = "", string ofOperator = "") =>
+        new(Written.Queue(type, arguments))
+        {
+            Policy = policy.Length == 0 ? null : Written.Policy(policy),
+            OperatorPolicy = ofOperator.Length == 0 ? null : Written.Policy(ofOperator, isOperator: true),
+        };
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Queues.Tests.Settings;
 
@@ -13,15 +12,15 @@ internal static class Written
         .Select(pair => KeyValuePair.Create(prefix + pair[0], ValueOf(pair[1]))));
 
     /// <summary>The names of the arguments get the prefix x-.</summary>
-    public static QueueDeclaration Queue(QueueType type, string arguments = "") => QueueDeclaration.Of(
+    public static QueueDeclaration Queue(QueueType type, string arguments = "") => new(
         type, Table($"queue-type={$"{type}".ToLowerInvariant()} {arguments}", "x-"), durable: true, autoDelete: false);
 
     public static Policy Policy(
         string definition, string pattern = "^a", PolicyScope scope = PolicyScope.All, long priority = 0, string name = "p",
         bool isOperator = false, uint host = 0)
     {
-        var head = new Policy(host, Utf8Text.Of(name), Utf8Text.Of(pattern), priority, new SettingChanges());
-        return Queues.Policy.Create(head, isOperator, scope, Table(definition), out string? error).ShouldNotBeNull(error);
+        var head = new Policy(host, Utf8Text.Of(name), Utf8Text.Of(pattern), priority, scope) { IsOperator = isOperator };
+        return head.Define(Table(definition), out string? error).ShouldNotBeNull(error);
     }
 
     private static object? ValueOf(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out long number) ? number

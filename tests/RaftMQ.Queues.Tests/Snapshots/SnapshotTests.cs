@@ -130,7 +130,7 @@ public sealed class SnapshotTests
     public void A_damaged_snapshot_is_refused()
     {
         var engine = new TestEngine();
-        engine.Declare("a", new QueueSettings { MaxFailures = 3 });
+        engine.Declare("a", QueueSettings.Default with { MaxFailures = 3 });
         engine.Publish("a", "1", key: "k");
         engine.Subscribe("a", consumer: 1, prefetch: 1);
         ulong hash = engine.Engine.ComputeStateHash();

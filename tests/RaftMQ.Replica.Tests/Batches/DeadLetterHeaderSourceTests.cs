@@ -17,7 +17,7 @@ public sealed class DeadLetterHeaderSourceTests
         var headers = FieldTable.Of([new("colour", "red")]);
         ReadOnlyMemory<byte> properties = new MessageProperties { Headers = headers }.Encode();
         MessageContent message = MessageContent.For(QueueName.Of("jobs"), Ask.Bytes("m")) with { Properties = properties };
-        var settings = new QueueSettings { DeadLetters = new(exchange, RoutingKey: null), TimeToLiveMs = 100 };
+        QueueSettings settings = QueueSettings.Default with { DeadLetters = new(exchange, RoutingKey: null), TimeToLiveMs = 100 };
         cluster.Do(1, Ask.Create("dead"));
         cluster.Do(1, QueueRequest.Of(new DeclareExchange(0, exchange, new(ExchangeType.Headers))));
         cluster.Do(1, QueueRequest.Of(new Bind(0, exchange, Utf8Text.Of("dead"), RoutingKey: default) { Arguments = headers }));

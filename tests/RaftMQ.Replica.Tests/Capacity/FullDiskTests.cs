@@ -107,20 +107,17 @@ public sealed class FullDiskTests
     }
 
     [Theory]
-    [InlineData(PolicyKind.Native)]
-    [InlineData(PolicyKind.RabbitMq)]
-    [InlineData(PolicyKind.Operator)]
-    public void A_policy_that_lowers_the_retention_of_a_stream_frees_a_full_disk(PolicyKind kind)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_policy_that_lowers_the_retention_of_a_stream_frees_a_full_disk(bool isOperator)
     {
         var cluster = new TestCluster(seed: 27, nodes: 1);
         TestNode node = cluster.StartAndElect();
         cluster.Do(1, QueueRequest.Of(new DeclareQueue(QueueName.Of("s"), EffectiveSettings.DefaultsOf(QueueType.Stream))));
         node.Disk.CapacityBytes = node.Disk.UsedBytes + (10 * TestNode.WalOptions.SegmentBytes);
         cluster.Until(() => !Publishes() && !node.Replica.Core.AcceptsPublishes);
-        var policy = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, new SettingChanges().Set(QueueSetting.MaxBytes, 9_000));
-        var definition = FieldTable.Of([new("max-length-bytes", 9_000L)]);
-        policy = kind == PolicyKind.Native ? policy
-            : Policy.Create(policy, kind == PolicyKind.Operator, PolicyScope.Streams, definition, out _)!;
+        var head = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, PolicyScope.Streams) { IsOperator = isOperator };
+        Policy policy = head.Define(FieldTable.Of([new("max-length-bytes", 9_000L)]), out _)!;
 
         cluster.Do(1, QueueRequest.Of(new SetPolicy(policy))).IsDone().ShouldBeTrue();
 
@@ -135,10 +132,10 @@ public sealed class FullDiskTests
     {
         var cluster = new TestCluster(seed: 27, nodes: 1);
         cluster.StartAndElect().Handle(new DiskSpaceInput(WalSpace.ReserveOnly, 0));
-        var head = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, new SettingChanges());
+        var head = new Policy(0, Utf8Text.Of("p"), Utf8Text.Of("s"), 0, PolicyScope.All);
         var definition = FieldTable.Of(Enumerable.Repeat(KeyValuePair.Create("max-length", (object?)1L), 200));
 
-        Policy policy = Policy.Create(head, isOperator: false, PolicyScope.All, definition, out _)!;
+        Policy policy = head.Define(definition, out _)!;
 
         cluster.Do(1, QueueRequest.Of(new SetPolicy(policy))).Outcome.ShouldBe(RequestOutcome.DiskFull);
     }

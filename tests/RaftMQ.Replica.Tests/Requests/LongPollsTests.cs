@@ -185,7 +185,7 @@ public sealed class LongPollsTests
     {
         var cluster = new TestCluster(seed: 1, nodes: 3);
         TestNode leader = cluster.StartAndElect();
-        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        var declare = new DeclareQueue(QueueName.Of("replies"), QueueSettings.Default with { ExpiresUnusedMs = 1_000 });
         cluster.Do(leader.Id, QueueRequest.Of(declare));
         PendingOperation pop = cluster.Follower.Submit(Ask.Pop("replies", key) with { WaitMs = 5_000 });
 
@@ -203,7 +203,7 @@ public sealed class LongPollsTests
     {
         var cluster = new TestCluster(seed: 1, nodes: 3);
         TestNode leader = cluster.StartAndElect();
-        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        var declare = new DeclareQueue(QueueName.Of("replies"), QueueSettings.Default with { ExpiresUnusedMs = 1_000 });
         cluster.Do(leader.Id, QueueRequest.Of(declare));
         var pops = new List<PendingOperation>();
         for (int i = 0; i < 40; i++)
@@ -222,7 +222,7 @@ public sealed class LongPollsTests
     {
         var cluster = new TestCluster(seed: 1, nodes: 3);
         TestNode leader = cluster.StartAndElect();
-        var declare = new DeclareQueue(QueueName.Of("replies"), new QueueSettings { ExpiresUnusedMs = 1_000 });
+        var declare = new DeclareQueue(QueueName.Of("replies"), QueueSettings.Default with { ExpiresUnusedMs = 1_000 });
         cluster.Do(leader.Id, QueueRequest.Of(declare));
         var pops = new List<PendingOperation>();
         for (int i = 0; i < 10; i++)

@@ -251,7 +251,7 @@ public static class BadRequestTable
         Queue("PUT", "", """{"retryFactor":0}""", Reason.BadValue, "from 1 to 10"),
         Queue("PUT", "", """{"maxMessages":-1}""", Reason.BadValue, "from 0 to"),
         Queue("PUT", "", """{"maxMessages":1,"maxMessages":1}""", Reason.BadJson, "twice"),
-        Queue("PUT", "", """{"overflow":"drop-newest"}""", Reason.BadValue, "reject, drop-oldest, dead-letter-oldest"),
+        Queue("PUT", "", """{"overflow":"drop-newest"}""", Reason.BadValue, "reject, drop-oldest, reject-and-dead-letter"),
         Queue("PUT", "", """{"overflow":"\ud800"}""", Reason.BadJson, "Unicode"),
         Queue("PUT", "", """{"overflow":1}""", Reason.WrongType, "a number"),
         Queue("PUT", "", """{"autoDelete":1}""", Reason.WrongType, "true or false"),

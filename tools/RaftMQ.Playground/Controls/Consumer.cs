@@ -126,7 +126,7 @@ internal sealed class Consumer(int index, SimulatedCluster cluster, ClientCalls 
     /// </summary>
     private void EndSessionSoon(SimulatedProcess process, uint session) => cluster.At(cluster.Now + ManualPlayback.DelayUs, () =>
     {
-        var request = new PendingOperation(QueueRequest.Of(new EndSession(session, Lost: true)));
+        var request = new PendingOperation(QueueRequest.Of(new EndSession(session)));
         request.Owner = () =>
         {
             if (request.Result.Outcome != RequestOutcome.Replied)

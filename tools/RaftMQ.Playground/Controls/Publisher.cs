@@ -30,7 +30,8 @@ internal sealed class Publisher(SimulatedCluster cluster, ClientCalls calls, Jou
     /// Declares the queue, with settings that make a requeued message ready again at once and never park a message.
     /// </summary>
     public void DeclareQueue() => calls.Pick()?.Post(new RequestInput(
-        new PendingOperation(QueueRequest.Of(new DeclareQueue(Queue, new QueueSettings { RetryDelayMs = 0, MaxFailures = 0 })))
+        new PendingOperation(
+            QueueRequest.Of(new DeclareQueue(Queue, QueueSettings.Default with { RetryDelayMs = 0, MaxFailures = 0 })))
         {
             Owner = () => journal.Add(NoteKind.Client, "The queue exists."),
         }));

@@ -15,7 +15,8 @@ internal sealed class ClientSettles(SimulatedCluster cluster, RandomSource rando
 
     public static SettleOutcome DrawOutcome(RandomSource random) => random.Percent(60) ? SettleOutcome.Accept
         : random.OneOf(
-            [SettleOutcome.Fail, SettleOutcome.Release, SettleOutcome.Extend, SettleOutcome.Reject, SettleOutcome.Discard]);
+            [SettleOutcome.Fail, SettleOutcome.Release, SettleOutcome.Nack, SettleOutcome.Extend, SettleOutcome.Reject,
+                SettleOutcome.Discard]);
 
     public static ClientRequest Settle(RandomSource random, SettleOutcome outcome, uint queue, Receipt[] receipts)
     {

@@ -105,7 +105,7 @@ internal sealed class HostileTopology
             var target = new DeadLetterTarget(Utf8Text.Of(ExchangeOf((layer + 1) % layers)), null);
             QueueSettings settings = layer == layers - 1 && !isCycle ? QueueSettings.Default
                 : expires ? QueueSettings.Default with { DeadLetters = target, TimeToLiveMs = 0 }
-                : QueueSettings.Default with { DeadLetters = target, MaxMessages = 0, Overflow = QueueOverflow.DeadLetterOldest };
+                : QueueSettings.Default with { DeadLetters = target, MaxMessages = 0, Overflow = QueueOverflow.DropOldest };
             for (int i = 0; i < width; i++)
             {
                 AddBinding(layer, AddQueue($"h{layer}-{i}", settings));

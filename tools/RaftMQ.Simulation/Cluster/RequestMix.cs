@@ -160,7 +160,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
             : queue.IsPaused ? ClientRequest.Of(new PauseQueue(queue.Name, IsPaused: false))
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
-            : queue.Settings.Type != QueueType.Native && (HasDeadLetters(queue) || queue.Parked > 0)
+            : queue.Settings.DeadLetterStrategy != DeadLetterStrategy.Park && (HasDeadLetters(queue) || queue.Parked > 0)
                 ? ClientRequest.Of(new DeleteQueue(queue.Name))
             : HasDeadLetters(queue) || queue.Settings.IsStream ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
@@ -275,7 +275,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         {
             Content = isForExchange ? ExchangeMix.DrawContent(random, publish.Content.Body) : publish.Content,
             MustRoute = !isForExchange,
-            Priority = (byte)(random.Percent(20) ? random.Below(3) : 0),
+            Priority = random.Percent(20) ? (byte)random.Below(3) : null,
             DelayMs = random.Percent(15) ? random.Between(1, 2_000) : 0,
             TimeToLiveMs = random.Percent(10) ? random.Between(0, 3_000) : null,
             Id = random.Percent(15) ? Encoding.UTF8.GetBytes($"id{random.Below(20)}") : default,

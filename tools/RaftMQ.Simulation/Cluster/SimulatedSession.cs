@@ -146,7 +146,7 @@ internal sealed class SimulatedSession
             PlanSettles(_outbox.Unsent, SettleOutcome.Unseen);
         }
 
-        _planned.Enqueue(ClientRequest.Of(new EndSession(_id, isLost)));
+        _planned.Enqueue(ClientRequest.Of(new EndSession(_id)));
     }
 
     private uint NextId() => (uint)_cluster.Clients.NextNumber();

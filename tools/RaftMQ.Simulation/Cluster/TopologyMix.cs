@@ -10,14 +10,13 @@ namespace RaftMQ.Simulation.Cluster;
 /// </summary>
 /// <param name="queues">The work queues of the default virtual host.</param>
 /// <param name="hasCircle">Whether the work queues have small length limits, and send their dead letters to each other.</param>
-/// <param name="hasTypes">Whether most queues have a RabbitMQ type: classic or quorum.</param>
+/// <param name="hasTypes">Whether most queues replace the presets by RabbitMQ's defaults, and may be quorum queues.</param>
 internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes)
 {
     /// <summary>The virtual host that clients create and delete.</summary>
     public static readonly Utf8Text Host = Utf8Text.Of("h");
 
-    private static readonly string[] _patterns = ["tm*", "*ü", "*2", "v*", "s*"];
-    private static readonly string[] _expressions = ["^tm", "ü$", "2$", "^v", "^s"];
+    private static readonly string[] _patterns = ["^tm", "ü$", "2$", "^v", "^s"];
 
     public bool HasTypes => hasTypes;
 
@@ -33,6 +32,10 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         {
             0 => ClientRequest.Of(new PurgeQueue(queue), key),
             1 => ClientRequest.Of(new DeleteQueue(queue) { IfEmpty = random.Percent(30) }, key),
+            2 when random.Percent(25) => ClientRequest.Of(
+                new ChangeQueue(queue, new SettingChanges())
+                    { Removed = [.. DrawChanges(random).Values.Select(each => each.Row.Setting)] },
+                key),
             2 => ClientRequest.Of(new ChangeQueue(queue, DrawChanges(random)), key),
             3 or 4 or 5 => ClientRequest.Of(new RedriveQueue(queue) { ToSource = random.Percent(60) }, key),
             6 when random.Percent(30) => ClientRequest.Of(
@@ -81,26 +84,21 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     private static Utf8Text DrawPolicyName(RandomSource random) => Utf8Text.Of(random.Percent(50) ? "p" : "q");
 
-    /// <summary>
-    /// Returns a random policy, in the format of either <c>/v1</c> or the management API. Both formats match the same queues.
-    /// </summary>
+    /// <summary>Returns a random policy, for a pattern or for the exact name of a work queue.</summary>
     private Policy DrawPolicy(RandomSource random, uint host)
     {
-        int pattern = random.Below(_patterns.Length);
-        var policy =
-            new Policy(host, DrawPolicyName(random), Utf8Text.Of(_patterns[pattern]), random.Below(2), DrawChanges(random));
+        string pattern = random.Percent(70) ? random.OneOf<string>(_patterns) : $"^{random.OneOf<string>(queues)}$";
+        var head = new Policy(host, DrawPolicyName(random), Utf8Text.Of(pattern), random.Below(2), PolicyScope.Queues);
         if (random.Percent(60))
         {
-            return policy;
+            return head.Define(DrawChanges(random), out _)!;
         }
 
         FieldTable definition = FieldTable.Of([
             new(random.OneOf<string>(["max-length", "max-failures", "delivery-limit"]), (long)random.Between(1, 20)),
             new("overflow", random.OneOf<string>(["drop-head", "reject-publish"]))]);
-        return Policy.Create(
-            policy with { Pattern = Utf8Text.Of(_expressions[pattern]) }, isOperator: random.Percent(30),
-            random.OneOf<PolicyScope>([PolicyScope.All, PolicyScope.QuorumQueues, PolicyScope.ClassicQueues]),
-            definition, out _)!;
+        PolicyScope scope = random.OneOf<PolicyScope>([PolicyScope.All, PolicyScope.QuorumQueues, PolicyScope.ClassicQueues]);
+        return (head with { IsOperator = random.Percent(30), Scope = scope }).Define(definition, out _)!;
     }
 
     private SettingChanges DrawChanges(RandomSource random) => random.Below(4) switch
@@ -113,11 +111,13 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
 
     private QueueSettings DrawSettings(RandomSource random)
     {
-        QueueSettings settings = DrawNativeSettings(random);
+        QueueSettings settings = DrawOverrides(random);
         return !hasTypes || random.Percent(20) ? settings : settings with
         {
             Type = random.Percent(50) ? QueueType.Classic : QueueType.Quorum,
             CountedFailures = random.OneOf<FailureCounting>(Enum.GetValues<FailureCounting>()),
+            DelayedReturns = random.OneOf<DelayedReturns>(Enum.GetValues<DelayedReturns>()),
+            RetryFactor = random.Percent(50) ? 2 : null,
             DeadLetterStrategy = random.Percent(50) ? DeadLetterStrategy.AtMostOnce : DeadLetterStrategy.AtLeastOnce,
             Overflow = random.OneOf<QueueOverflow>(Enum.GetValues<QueueOverflow>()),
             DeadLetters = random.Percent(30) ? new(Utf8Text.Of("amq.headers"), null) : settings.DeadLetters,
@@ -127,7 +127,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         };
     }
 
-    private QueueSettings DrawNativeSettings(RandomSource random) => new()
+    private QueueSettings DrawOverrides(RandomSource random) => QueueSettings.Default with
     {
         MaxFailures = random.Below(6),
         RetryDelayMs = random.Percent(50) ? 0 : random.Between(1, 500),
@@ -137,7 +137,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
         DeduplicationWindowMs = random.Percent(30) ? random.Between(100, 10_000) : 0,
         MaxMessages = random.Percent(25) ? random.OneOf<long>([1, 2, 5, 20]) : null,
         MaxBytes = random.Percent(10) ? random.OneOf<long>([20, 100, 2_000]) : null,
-        Overflow = (QueueOverflow)random.Below(3),
+        Overflow = random.Percent(35) ? QueueOverflow.Reject : QueueOverflow.DropOldest,
         DeadLetters = random.Percent(50) ? DrawDeadLetters(random) : null,
         SingleActiveConsumer = random.Percent(10),
         AutoDelete = random.Percent(10),

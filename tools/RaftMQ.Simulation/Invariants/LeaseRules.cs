@@ -104,7 +104,7 @@ internal sealed class LeaseRules(Findings findings, QueueEngine machine)
 
     private bool IsLive(Lease lease) => lease.End is null && lease.UntilMs > machine.LastTimeMs
         && (Holder.IsReceive(lease.Delivery.Holder)
-            || machine.State.Consumers.Find(lease.Delivery.Holder) is { Ending: ConsumerEnding.None });
+            || machine.State.Consumers.Find(lease.Delivery.Holder) is { HasEnded: false });
 
     private Lease Add(in Delivery delivery, Receipt receipt)
     {

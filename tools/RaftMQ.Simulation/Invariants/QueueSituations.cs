@@ -57,7 +57,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
         situations.CountIf(isSubscribed, Situation.ConsumerServed);
         situations.CountIf(
             leases.Before(delivery) is { } before && committed.TermAt(before.Index) < term, Situation.RedeliveredAfterFailover);
-        situations.CountIf(queue is { Policy: not null }, Situation.DeliveredUnderPolicy);
+        situations.CountIf(queue is { Layers.Policy: not null }, Situation.DeliveredUnderPolicy);
         situations.CountIf(queue is { Name.VirtualHost: > 0 }, Situation.DeliveredInVirtualHost);
         if (isSubscribed && queue is { Settings.SingleActiveConsumer: true })
         {

@@ -28,7 +28,7 @@ internal sealed class SettleSituations(SituationCounts situations, QueueEngine m
             case Cancel cancel:
                 _cancelled.Add(Holder.Of(results.Run, cancel.Consumer));
                 break;
-            case EndSession { Lost: true } end:
+            case EndSession end:
                 ulong session = Holder.Of(results.Run, end.Session);
                 situations.CountIf(
                     _sessionsWithUnsent.Remove(session) && leases.Open.Any(lease => lease.Session == session),

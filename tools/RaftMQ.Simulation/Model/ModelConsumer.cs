@@ -1,15 +1,5 @@
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>How a consumer ended.</summary>
-internal enum ModelEnd
-{
-    None,
-    Closed,
-
-    /// <summary>The client disconnected without closing. The failure count of each held message is increased.</summary>
-    Lost,
-}
-
 /// <summary>A consumer of a queue. <see cref="ModelMessage.Holder"/> shows which messages the consumer holds.</summary>
 internal sealed class ModelConsumer
 {
@@ -40,8 +30,8 @@ internal sealed class ModelConsumer
 
     public bool IsCancelled { get; set; }
 
-    public ModelEnd End { get; set; }
+    public bool HasEnded { get; set; }
 
     /// <summary>Whether the consumer is neither cancelled nor ended.</summary>
-    public bool IsActive => !IsCancelled && End == ModelEnd.None;
+    public bool IsActive => !IsCancelled && !HasEnded;
 }

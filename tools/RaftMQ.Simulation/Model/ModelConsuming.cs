@@ -135,7 +135,7 @@ internal sealed class ModelConsuming(ModelEngine engine)
             return new RequestResult { Refusal = Refusal.NoSuchConsumer };
         }
 
-        queue!.Unsubscribe(consumer, cancel.ReturnHeld ? ModelEnd.Closed : ModelEnd.None, withNode: false);
+        queue!.Unsubscribe(consumer, ends: cancel.ReturnHeld, withNode: false);
         queue.RemoveConsumersWithoutMessages();
         engine.MarkChanged(queue);
         return default;

@@ -31,7 +31,6 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         // Park the message first, so that it blocks no other message. The message stays parked unless one of the cases below
         // removes or forwards it.
-        queue.Depart(message);
         queue.Park(message);
         if (queue.Settings.DeadLetters is not null && !isRetry && (queue.HeldBy(Holder.DeadLetter).Any() || queue.IsRetryingMany))
         {
@@ -47,8 +46,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Expired = queue.Counters.Expired + 1 };
         }
-        else if (isDiscarded
-            && queue.Settings is { Type: QueueType.Native } or { DeadLetterStrategy: not DeadLetterStrategy.Park })
+        else if (isDiscarded && queue.Settings.DeadLetterStrategy != DeadLetterStrategy.Park)
         {
             queue.Messages.Remove(message);
             queue.Counters = queue.Counters with { Removed = queue.Counters.Removed + 1 };
@@ -79,7 +77,6 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>Sends a dead letter back to the end of its latest source queue, if the source queue has space.</summary>
     public bool TryReturn(ModelQueue queue, ModelMessage message)
     {
-        queue.Depart(message);
         Death death = message.Origin!.Deaths[0];
         ModelQueue? source = engine.Find(new QueueName(death.Queue.Bytes, queue.Name.VirtualHost));
         DeadLetterOutcome outcome = source is null ? default : engine.NextDeadLetter();
@@ -100,7 +97,6 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
             : death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys ? null
             : new ModelOrigin(death.Exchange, death.RoutingKey) { HasMoreKeys = death.HadMoreKeys };
         target.Add(CopyOf(message, copies: 1) with { Origin = origin });
-        queue.Depart(message);
         RemoveMoved(queue, message);
         queue.LeaveGroup(message);
     }

@@ -149,10 +149,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
             {
                 All.Remove(exchange);
             }
+            else if (engine.Policies.InOrder.FirstOrDefault(each => each.VirtualHost == host) is { } policy)
+            {
+                engine.Policies.All = engine.Policies.All.RemoveAll(each => ReferenceEquals(each, policy));
+            }
             else
             {
                 engine.Record("ends a virtual host");
-                engine.Policies.All = engine.Policies.All.RemoveAll(policy => policy.VirtualHost == host);
                 VirtualHosts.RemoveAll(each => each.Id == host);
             }
         }

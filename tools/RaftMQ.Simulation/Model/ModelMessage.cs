@@ -15,7 +15,7 @@ internal sealed record ModelMessage
 
     public uint BodyLength { get; init; }
 
-    public byte Priority { get; init; }
+    public byte? Priority { get; init; }
 
     public long PublishedMs { get; set; }
 

@@ -4,7 +4,7 @@ using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Simulation.Model;
 
-/// <summary>Matches routing keys, headers and names against patterns.</summary>
+/// <summary>Matches routing keys and headers against patterns.</summary>
 internal static class ModelPatterns
 {
     /// <summary>Whether a message matches a binding, for this type of exchange.</summary>
@@ -29,10 +29,6 @@ internal static class ModelPatterns
 
     /// <summary>Whether a binding of a headers exchange tests any header.</summary>
     public static bool AsksForHeaders(BindingInfo binding) => Asked(binding.Arguments).Any();
-
-    /// <summary>Whether the pattern of a policy matches a name. In the pattern, * stands for any bytes.</summary>
-    public static bool MatchesName(Utf8Text pattern, QueueName name) =>
-        MatchesBytes(pattern.Bytes.Span, name.Utf8.Span);
 
     /// <summary>Whether headers match the arguments of a binding of a headers exchange.</summary>
     private static bool MatchesHeaders(FieldTable arguments, FieldTable headers)
@@ -83,9 +79,4 @@ internal static class ModelPatterns
         pattern.IsEmpty ? words.IsEmpty
         : pattern[0] == "#" ? MatchesWords(pattern[1..], words) || (!words.IsEmpty && MatchesWords(pattern, words[1..]))
         : !words.IsEmpty && (pattern[0] == "*" || pattern[0] == words[0]) && MatchesWords(pattern[1..], words[1..]);
-
-    private static bool MatchesBytes(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> bytes) =>
-        pattern.IsEmpty ? bytes.IsEmpty
-        : pattern[0] == '*' ? MatchesBytes(pattern[1..], bytes) || (!bytes.IsEmpty && MatchesBytes(pattern, bytes[1..]))
-        : !bytes.IsEmpty && pattern[0] == bytes[0] && MatchesBytes(pattern[1..], bytes[1..]);
 }

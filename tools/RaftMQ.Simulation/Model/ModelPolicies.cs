@@ -30,10 +30,10 @@ internal sealed class ModelPolicies(ModelEngine engine)
         return (name is { IsEmpty: true } ? Of(exchange with { Name = default })?.Alternate : name) ?? default;
     }
 
-    /// <summary>The policies with the highest priority first, then ordered by the bytes of their names.</summary>
+    /// <summary>The policies by virtual host, then with the highest priority first, then by the bytes of their names.</summary>
     public IEnumerable<Policy> InOrder => All
-        .OrderByDescending(policy => policy.Priority)
-        .ThenBy(policy => policy.VirtualHost)
+        .OrderBy(policy => policy.VirtualHost)
+        .ThenByDescending(policy => policy.Priority)
         .ThenBy(policy => Encoding.Latin1.GetString(policy.Name.Bytes.Span), StringComparer.Ordinal)
         .ThenBy(policy => policy.IsOperator);
 
@@ -42,7 +42,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
     /// because the merge is a pure function with its own tests.
     /// </summary>
     public QueueSettings SettingsOf(ModelQueue queue) =>
-        EffectiveSettings.Of(queue.Declaration, Of(queue), Of(queue, isOperator: true));
+        (queue.Layers with { Policy = Of(queue), OperatorPolicy = Of(queue, isOperator: true) }).ToSettings();
 
     public RequestResult Do(SetPolicy set)
     {
@@ -93,16 +93,14 @@ internal sealed class ModelPolicies(ModelEngine engine)
 
     private static bool Matches(Policy policy, ModelQueue queue) =>
         policy.VirtualHost == queue.Name.VirtualHost
-        && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
+        && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Layers.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 
     /// <summary>
     /// Whether the pattern of a policy matches a name. For regular expressions the model uses .NET; the engine has its own
     /// implementation.
     /// </summary>
-    private static bool Matches(Policy policy, Utf8Text name) => policy.Kind == PolicyKind.Native
-        ? ModelPatterns.MatchesName(policy.Pattern, new QueueName(name.Bytes))
-        : Regex.IsMatch(
-            Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span),
-            RegexOptions.ECMAScript);
+    private static bool Matches(Policy policy, Utf8Text name) => Regex.IsMatch(
+        Encoding.Latin1.GetString(name.Bytes.Span), Encoding.Latin1.GetString(policy.Pattern.Bytes.Span),
+        RegexOptions.ECMAScript);
 }

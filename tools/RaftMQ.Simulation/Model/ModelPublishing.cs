@@ -58,15 +58,24 @@ internal sealed class ModelPublishing(ModelEngine engine)
         }
 
         ModelMessage message = MessageOf(publish);
-        ModelQueue[] full = [.. queues.Where(queue => CheckSpace(queue, message, changes).Refusal != Refusal.None)];
+        bool hasOptions = publish.Priority > 0 || publish.TimeToLiveMs is not null
+            || publish is { DelayMs: > 0, IsDelayByExchange: false };
+        if (publish.IsStrict && hasOptions && queues.Length > 0 && queues.All(queue => queue.Settings.IsStream))
+        {
+            return new RequestResult { Refusal = Refusal.IdleOption };
+        }
+
+        ModelQueue[] full =
+            [.. queues.Where(queue => CheckSpace(queue, message, changes, publish.IsStrict).Refusal != Refusal.None)];
         ModelQueue[] targets = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         ModelQueue? refusing = Array.Find(full, queue => !publish.MayBePartial || queue.Settings.AllOrNone)
             ?? (targets.Length == 0 ? full.FirstOrDefault() : null);
-        RequestResult space = refusing is null ? CheckShared(targets, length, changes) : CheckSpace(refusing, message, changes);
+        RequestResult space = refusing is null ? CheckShared(targets, length, changes)
+            : CheckSpace(refusing, message, changes, publish.IsStrict);
         if (space.Refusal == Refusal.None)
         {
             changes.AddRange(
-                targets.Select(queue => new ModelChange(queue, 1, queue.SizeOf(message), queue == targets[0] ? length : 0)));
+                targets.Select(queue => new ModelChange(queue, 1, message.BodyLength, queue == targets[0] ? length : 0)));
         }
 
         return space;
@@ -120,15 +129,16 @@ internal sealed class ModelPublishing(ModelEngine engine)
         queue.Settings.Overflow == QueueOverflow.RejectAndDeadLetter && queue.Settings.DeadLetters is not null;
 
     /// <summary>Checks that a queue has space for one more message. Returns the refusal otherwise.</summary>
-    public static RequestResult CheckSpace(ModelQueue queue, ModelMessage message, IReadOnlyList<ModelChange> changes)
+    public static RequestResult CheckSpace(
+        ModelQueue queue, ModelMessage message, IReadOnlyList<ModelChange> changes, bool isStrict = false)
     {
         QueueSettings settings = queue.Settings;
         ModelChange[] own = [.. changes.Where(change => change.Queue == queue)];
         ModelMessage[] counted = settings.Type == QueueType.Quorum ? [.. queue.Counted] : [.. queue.Counted, message];
         long messages = counted.Length + own.Sum(change => change.Messages);
-        long bytes = counted.Sum(queue.SizeOf) + own.Sum(change => change.Bytes);
+        long bytes = counted.Sum(each => each.BodyLength) + own.Sum(change => change.Bytes);
         (Refusal refusal, QueueSetting setting, long? limit) =
-            (queue.IsNative || settings.IsStream) && queue.SizeOf(message) > settings.MaxBytes
+            (isStrict || settings.IsStream) && message.BodyLength > settings.MaxBytes
                 ? (Refusal.MessageTooLarge, QueueSetting.MaxBytes, settings.MaxBytes)
             : queue.Rejects && messages > settings.MaxMessages
                 ? (Refusal.QueueFull, QueueSetting.MaxMessages, settings.MaxMessages)
@@ -153,7 +163,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
             Id = IdOf(publish),
             Length = (uint)content.EncodedBytes,
             BodyLength = (uint)content.Body.Length,
-            Priority = publish.Priority,
+            Priority = publish.Priority == 255 ? 254 : publish.Priority,
             PublishedMs = publishedMs,
             ExpiresMs = publishedMs + publish.TimeToLiveMs ?? 0,
             Holder = delayMs > 0 ? Holder.Delayed : 0,

@@ -33,16 +33,16 @@ internal sealed partial class ModelQueue
     }
 
     /// <summary>Cancels or ends a consumer.</summary>
-    public void Unsubscribe(ModelConsumer consumer, ModelEnd end, bool withNode)
+    public void Unsubscribe(ModelConsumer consumer, bool ends, bool withNode)
     {
         bool wasSubscribed = consumer.IsActive;
         consumer.IsCancelled = true;
-        consumer.End = consumer.End == ModelEnd.None ? end : consumer.End;
+        consumer.HasEnded |= ends;
         if (wasSubscribed)
         {
             _singleActive = _singleActive == consumer ? InOrder.FirstOrDefault(other => other.IsActive) : _singleActive;
             UsedMs = engine.NowMs;
-            bool isLast = Subscribers == 0 && Settings is { AutoDelete: true, Type: not QueueType.Native };
+            bool isLast = Subscribers == 0 && Settings.AutoDelete;
             _isAbandoned |= isLast && !(withNode && KeptUntilMs > engine.NowMs);
         }
     }
@@ -71,7 +71,6 @@ internal sealed partial class ModelQueue
         if (Consumers.RemoveAll(consumer => !consumer.IsActive && !HeldBy(consumer.Id).Any()) > 0)
         {
             UsedMs = Settings.Type == QueueType.Classic ? UsedMs : engine.NowMs;
-            _isAbandoned |= Settings is { AutoDelete: true, Type: QueueType.Native } && HadSubscriber && Consumers.Count == 0;
         }
     }
 

@@ -20,8 +20,6 @@ internal sealed partial class ModelQueue
     /// <summary>When the next waiting dead letter may be sent; null if no dead letter may be sent.</summary>
     public long? NextDeadLetterMs => HeldBy(Holder.DeadLetter).Any() && !IsRetryingMany ? DeadLettersDueMs : null;
 
-    private bool CountsAllReturns => Settings.CountedFailures == FailureCounting.AllReturns;
-
     /// <summary>The result that a settle request with this receipt would have.</summary>
     public SettleResult CheckReceipt(Receipt receipt, Settle settle)
     {
@@ -67,19 +65,14 @@ internal sealed partial class ModelQueue
                 engine.DeadLetters.Die(this, message, DeathReason.Rejected);
                 break;
             case SettleOutcome.Unseen:
-                bool wasRedelivered = message.IsRedelivered;
-                Return(message, closesReceipt: true, fails: false, delayMs: 0);
-                message.IsRedelivered = wasRedelivered;
+                message.IsReceiptClosed = true;
+                Join(message);
                 break;
             case SettleOutcome.Close when holder is not null:
-                Unsubscribe(holder, ModelEnd.Closed, withNode: false);
-                break;
-            case SettleOutcome.Requeue:
-                Return(message, closesReceipt: true, fails: true, CountsAllReturns ? null : 0);
+                Unsubscribe(holder, ends: true, withNode: false);
                 break;
             default:
-                bool fails = outcome == SettleOutcome.Fail || CountsAllReturns;
-                Return(message, closesReceipt: true, fails, delayMs ?? (fails ? null : 0));
+                Return(message, closesReceipt: true, outcome, delayMs);
                 break;
         }
 
@@ -91,9 +84,19 @@ internal sealed partial class ModelQueue
     /// <summary>
     /// Ends the hold of a delivered message. If <paramref name="delayMs"/> is null, the queue's settings decide the delay.
     /// </summary>
-    private void Return(ModelMessage message, bool closesReceipt, bool fails, long? delayMs)
+    /// <param name="how">Release, Fail, Nack, or Close for the end of a consumer.</param>
+    private void Return(ModelMessage message, bool closesReceipt, SettleOutcome how, long? delayMs = null)
     {
-        (fails, delayMs) = Settings.CountedFailures == FailureCounting.None ? (false, delayMs ?? 0) : (fails, delayMs);
+        bool fails = how != SettleOutcome.Release && Settings is not { Type: QueueType.Classic, MaxFailures: 0, RetryDelayMs: 0 }
+            && !(how == SettleOutcome.Nack && Settings.CountedFailures == FailureCounting.AllButNacks);
+        SettleOutcome[] delayed = Settings.DelayedReturns switch
+        {
+            DelayedReturns.AllButDisconnects => [SettleOutcome.Fail, SettleOutcome.Nack],
+            DelayedReturns.All => [SettleOutcome.Fail, SettleOutcome.Nack, SettleOutcome.Close],
+            DelayedReturns.Failed => [SettleOutcome.Fail, SettleOutcome.Close],
+            DelayedReturns.Returned => [SettleOutcome.Nack],
+            _ => [],
+        };
         message.IsReceiptClosed |= closesReceipt;
         message.IsRedelivered = true;
         message.Failures += fails ? 1 : 0;
@@ -103,7 +106,7 @@ internal sealed partial class ModelQueue
             return;
         }
 
-        long delay = delayMs ?? RetryDelay.Of(Settings, Id, message.Position, message.Failures);
+        long delay = delayMs ?? (delayed.Contains(how) ? RetryDelayOf(message.Position, Math.Max(1, message.Failures)) : 0);
         if (delay > 0)
         {
             Hold(message, Holder.Delayed, engine.NowMs + delay);
@@ -113,6 +116,11 @@ internal sealed partial class ModelQueue
             Join(message);
         }
     }
+
+    /// <summary>The delay with a factor has a jitter, so the model uses the production code for it.</summary>
+    private long RetryDelayOf(ulong position, int failures) => Settings.RetryFactor is null
+        ? Math.Min(Settings.RetryDelayMs * failures, Settings.MaxRetryDelayMs)
+        : RetryDelay.Of(Settings, Id, position, failures);
 
     private void ReadyOrIsolated(ModelMessage message)
     {
@@ -157,7 +165,8 @@ internal sealed partial class ModelQueue
         (message.IsAlone, message.IsRemovedAtDeadline) = (false, false);
     }
 
-    private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic ? Subscribers > 0
+    private bool IsInUse => HeldBy(Holder.DeadLetter).Any() || (Settings.Type == QueueType.Classic
+        ? Subscribers > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder) && message.UntilMs != long.MaxValue)
         : Consumers.Count > 0 || Messages.Exists(message => Holder.IsReceive(message.Holder)));
 
     /// <summary>The earliest log time at which the queue has timed work, such as the end of a lease or an expiry.</summary>
@@ -237,7 +246,7 @@ internal sealed partial class ModelQueue
                 }
                 else
                 {
-                    Return(message, closesReceipt: false, fails: true, delayMs: null);
+                    Return(message, closesReceipt: false, SettleOutcome.Fail);
                 }
 
                 break;
@@ -246,7 +255,7 @@ internal sealed partial class ModelQueue
 
     private long ExpiryMs(ModelMessage message) => Math.Min(
         message.ExpiresMs == 0 ? long.MaxValue : message.ExpiresMs,
-        (IsNative || Settings.IsStream) && Settings.TimeToLiveMs is { } ms ? message.PublishedMs + ms : long.MaxValue);
+        Settings.IsStream && Settings.TimeToLiveMs is { } ms ? message.PublishedMs + ms : long.MaxValue);
 
     private bool IsExpired(ModelMessage message) => engine.NowMs > ExpiryMs(message);
 
@@ -260,7 +269,7 @@ internal sealed partial class ModelQueue
             Messages.Where(message => message.Holder switch
             {
                 Holder.Parked => includesParked,
-                Holder.DeadLetter or Holder.Retried => IsNative,
+                Holder.DeadLetter or Holder.Retried => false,
                 _ => Holder.IsQueue(message.Holder),
             }),
             below);
@@ -270,7 +279,6 @@ internal sealed partial class ModelQueue
 
     public void Purge(ModelMessage[] treated)
     {
-        _newDepartures = 0;
         foreach (ModelMessage message in treated)
         {
             Messages.Remove(message);

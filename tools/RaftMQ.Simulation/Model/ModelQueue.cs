@@ -9,8 +9,6 @@ namespace RaftMQ.Simulation.Model;
 /// </summary>
 internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQueue declaration, ulong owner)
 {
-    /// <summary>How many messages have left a quorum queue for the first time, since the last purge.</summary>
-    private int _newDepartures;
     private (ImmutableList<Policy> Policies, QueueSettings Settings)? _settings;
 
     public uint Id { get; } = id;
@@ -21,8 +19,9 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
 
     public ulong Owner { get; } = owner;
 
-    /// <summary>The type and arguments of the queue, including later changes.</summary>
-    public QueueDeclaration Declaration { get; set => (field, _settings) = (value, null); } = declaration.Declaration;
+    /// <summary>The declaration and the overrides, without the policies.</summary>
+    public SettingLayers Layers { get; set => (field, _settings) = (value, null); } =
+        new SettingLayers(declaration.Declaration).With(declaration.Overrides);
 
     /// <summary>The effective settings, including policies. They are cached, because rules read them for every message.</summary>
     public QueueSettings Settings
@@ -71,12 +70,10 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     public IEnumerable<ModelMessage> Waiting =>
         Messages.Where(message => message.Holder is 0 or Holder.Delayed or Holder.Isolated or Holder.Blocked);
 
-    public bool IsNative => Settings.Type == QueueType.Native;
-
     public bool Rejects => Settings.Overflow is QueueOverflow.Reject or QueueOverflow.RejectAndDeadLetter;
 
     /// <summary>The messages that count towards the limits of the queue.</summary>
-    public IEnumerable<ModelMessage> Counted => IsNative ? Waiting : Messages.Where(message => message.Holder switch
+    public IEnumerable<ModelMessage> Counted => Messages.Where(message => message.Holder switch
     {
         0 or Holder.Isolated or Holder.Blocked => true,
         Holder.Delayed => Rejects,
@@ -85,47 +82,22 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     });
 
     /// <summary>The ready message that leaves next, or null.</summary>
-    private ModelMessage? Head
-    {
-        get
-        {
-            ModelMessage? first = Ready.FirstOrDefault();
-            ModelMessage? normal = Ready.FirstOrDefault(message => Position.PriorityOf(message.Position) == 0);
-            if (Settings.Type != QueueType.Quorum || normal is null)
-            {
-                return first;
-            }
-
-            ModelMessage[] byAge = [.. new[] { first!, normal }.OrderBy(message => Position.SequenceOf(message.Position))];
-            return Array.Find(byAge, message => message.DeliveryCount > 0) ?? (_newDepartures % 3 == 2 ? byAge[0] : first);
-        }
-    }
+    private ModelMessage? Head => Ready.FirstOrDefault();
 
     /// <summary>Whether the queue is over its limits, and must drop or dead-letter ready messages.</summary>
     private bool IsOverfull => !Rejects && Evictable.Any() && !IsWithinLimits(Counted)
         && !(Settings.Type == QueueType.Quorum && Settings.SingleActiveConsumer && _singleActive?.Prefetch == 0);
 
     private bool HasTooManyParked => HeldBy(Holder.Parked).Count() > Settings.MaxParked
-        || (!IsNative && !IsWithinLimits(HeldBy(Holder.Parked)));
-
-    /// <summary>The size of a message for the byte limit.</summary>
-    public long SizeOf(ModelMessage message) => IsNative ? message.Length : message.BodyLength;
+        || (Settings.LimitsApplyToParked && !IsWithinLimits(HeldBy(Holder.Parked)));
 
     /// <summary>Whether the queue stays within its limits with this message added.</summary>
     public bool HasSpaceFor(ModelMessage message) =>
         IsWithinLimits([.. Counted.Where(other => !ReferenceEquals(other, message)), message]);
 
-    /// <summary>
-    /// Called when a message stops being ready. In a quorum queue, counts the message if it was never delivered before. The count
-    /// decides which priority is delivered next.
-    /// </summary>
-    public void Depart(ModelMessage message) =>
-        _newDepartures += Settings.Type == QueueType.Quorum && message is { Holder: 0, DeliveryCount: 0 } ? 1 : 0;
-
     public void Drop(ModelMessage message)
     {
         engine.Record("drops");
-        Depart(message);
         Messages.Remove(message);
         Counters = Counters with { Dropped = Counters.Dropped + 1 };
     }
@@ -147,8 +119,8 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             return;
         }
 
-        int priority = Settings.Type == QueueType.Quorum ? (message.Priority > 4 ? 1 : 0)
-            : Math.Min(message.Priority, Settings.MaxPriority);
+        int priority = Settings.Type == QueueType.Quorum ? Math.Min((int?)message.Priority ?? 4, 31)
+            : Math.Min(message.Priority ?? 0, Settings.MaxPriority);
         message = message with { Position = Position.Of(priority, NextSequence++) };
         message = Settings.MaxPerGroup > 0 ? message : message with { Group = null };
         if (Settings.IsStream)
@@ -157,7 +129,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             ModelOrigin? origin = message.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? message.Origin : null;
             message = message with { Origin = origin, PublishedMs = engine.NowMs, ExpiresMs = 0, Holder = 0, UntilMs = 0 };
         }
-        else if (!IsNative && message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
+        else if (message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)
         {
             message.ExpiresMs = message.ExpiresMs == 0 ? expiresMs : Math.Min(message.ExpiresMs, expiresMs);
         }
@@ -195,7 +167,7 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         if (NextEnded is { } ended)
         {
             ModelMessage message = HeldBy(ended.Id).First();
-            Return(message, closesReceipt: true, fails: ended.End == ModelEnd.Lost || CountsAllReturns, delayMs: 0);
+            Return(message, closesReceipt: true, SettleOutcome.Close);
         }
         else if (Isolated.Any() && Next(idle: true) is { } idle)
         {
@@ -267,19 +239,14 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     }
 
     private bool IsWithinLimits(IEnumerable<ModelMessage> messages) =>
-        !(messages.Count() > Settings.MaxMessages || messages.Sum(SizeOf) > Settings.MaxBytes);
+        !(messages.Count() > Settings.MaxMessages || messages.Sum(message => message.BodyLength) > Settings.MaxBytes);
 
-    /// <summary>
-    /// Drops or dead-letters one message of a queue that is over its limits. A native queue chooses the oldest ready or blocked
-    /// message of the lowest priority. Other queues choose their head, unless a blocked message is before all ready ones.
-    /// </summary>
+    /// <summary>Drops or dead-letters the first ready or blocked message of a queue that is over its limits.</summary>
     private void GiveUpOldest()
     {
-        ModelMessage oldest = IsNative ? Evictable.MinBy(message => Position.PriorityOf(message.Position))!
-            : Evictable.First() is { Holder: Holder.Blocked } blocked ? blocked
-            : Head!;
+        ModelMessage oldest = Evictable.First();
         engine.Record(oldest.Holder == Holder.Blocked ? "evicts a blocked message" : "evicts a ready message");
-        if (Settings.Overflow == QueueOverflow.DeadLetterOldest)
+        if (Settings.DeadLetters is not null)
         {
             engine.DeadLetters.Die(this, oldest, DeathReason.QueueFull);
             return;
@@ -305,7 +272,6 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
             return false;
         }
 
-        Depart(message);
         message.DeliveryCount++;
         (message.Holder, message.UntilMs) = (holder, untilMs);
         (message.IsAlone, message.IsRemovedAtDeadline, message.IsReceiptClosed) = (isAlone, isRemovedAtDeadline, false);
@@ -314,5 +280,5 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
     }
 
     /// <summary>The next ended consumer whose messages must be returned to the queue, or null.</summary>
-    private ModelConsumer? NextEnded => InOrder.FirstOrDefault(consumer => consumer.End != ModelEnd.None);
+    private ModelConsumer? NextEnded => InOrder.FirstOrDefault(consumer => consumer.HasEnded);
 }

@@ -25,28 +25,26 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     {
         ulong owner = engine.SessionOf(declare.Owner);
         ModelQueue? queue = engine.Find(declare.Queue);
-        bool comparesArguments = queue?.Declaration.Durable is not null && declare.Declaration.Durable is not null;
-        QueueSettings received = declare.Declaration.AsNative;
-        QueueSetting difference = queue is null || comparesArguments || FirstDifference(queue.Settings, received) == 0
-            ? QueueSetting.None
-            : FirstDifference(queue.Declaration.AsNative, received);
-        QueueSetting isFixed = declare.Declaration.Durable is not null ? QueueSetting.None
-            : EffectiveSettings.FirstFixed(declare.Declaration.Changes, declare.Declaration.Type);
-        (Refusal refusal, long limit) =
-            !declare.Queue.IsValid ? (Refusal.InvalidName, 0)
-            : !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) ? (Refusal.NoSuchVirtualHost, 0)
-            : isFixed != QueueSetting.None ? (Refusal.FixedSetting, 0)
-            : queue is not null && declare.MustBeNew ? (Refusal.QueueExists, 0)
-            : queue is not null && queue.Owner != owner ? (Refusal.Locked, 0)
-            : queue is null && declare.MustExist ? (Refusal.NoSuchQueue, 0)
-            : comparesArguments && queue!.Declaration.Difference(declare.Declaration) is not null ? (Refusal.SettingsDiffer, 0)
-            : difference != QueueSetting.None ? (Refusal.SettingsDiffer, queue!.Declaration.AsNative[difference] ?? -1)
-            : (Refusal.None, 0);
+        (QueueDeclaration? current, QueueDeclaration received) = (queue?.Layers.Declaration, declare.Declaration);
+        Refusal refusal = current switch
+        {
+            _ when !declare.Queue.IsValid => Refusal.InvalidName,
+            _ when !engine.Exchanges.HasVirtualHost(declare.Queue.VirtualHost) => Refusal.NoSuchVirtualHost,
+            null => declare.MustExist ? Refusal.NoSuchQueue : Refusal.None,
+            _ when declare.MustBeNew => Refusal.QueueExists,
+            _ when queue!.Owner != owner => Refusal.Locked,
+            _ when current.Type != received.Type => Refusal.SettingsDiffer,
+            _ => received.HasPresets || current.Difference(received) is null ? Refusal.None : Refusal.SettingsDiffer,
+        };
         if (refusal != Refusal.None)
         {
-            QueueSetting setting = refusal == Refusal.SettingsDiffer ? difference
-                : refusal == Refusal.FixedSetting ? isFixed : QueueSetting.None;
-            return new RequestResult { Refusal = refusal, Setting = setting, Limit = limit };
+            return new RequestResult { Refusal = refusal };
+        }
+
+        if (queue?.Layers.Overrides.ApplyTo(queue.Settings) is { } present
+            && FirstDifference(present, declare.Overrides.ApplyTo(present)) is not QueueSetting.None and var different)
+        {
+            return new RequestResult { Refusal = Refusal.SettingsDiffer, Setting = different, Limit = present[different] ?? -1 };
         }
 
         bool isNew = queue is null;
@@ -61,7 +59,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             engine.Queues.Add(queue);
         }
 
-        if (queue is { HadSubscriber: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
+        if (queue is { HadSubscriber: true, Settings.AutoDelete: true })
         {
             queue.KeptUntilMs = engine.NowMs + EngineLimits.SubscribeGraceMs;
         }
@@ -80,15 +78,9 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         }
 
         QueueSettings before = queue!.Settings;
-        if (EffectiveSettings.FirstFixed(change.Changes, before.Type) is not QueueSetting.None and var isFixed)
-        {
-            return new RequestResult { Refusal = Refusal.FixedSetting, Setting = isFixed };
-        }
-
-        queue.Declaration =
-            queue.Declaration.With(change.Changes, engine.Policies.Of(queue), engine.Policies.Of(queue, isOperator: true));
+        queue.Layers = queue.Layers.With(change.Changes, change.Removed);
         bool hasNewExpiry = queue.Settings.ExpiresUnusedMs != before.ExpiresUnusedMs;
-        queue.UsedMs = change.Changes.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
+        queue.UsedMs = change.IsEmpty || hasNewExpiry ? engine.NowMs : queue.UsedMs;
         engine.MarkChanged(queue);
         return new RequestResult { Declared = new(queue.Id, IsNew: false) };
     }
@@ -255,7 +247,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
     }
 
     private static QueueSetting FirstDifference(QueueSettings one, QueueSettings other) =>
-        Enum.GetValues<QueueSetting>().Skip(1).Prepend(QueueSetting.Stream)
+        Enum.GetValues<QueueSetting>().Skip(1)
             .FirstOrDefault(setting => setting == QueueSetting.DeadLetters
                 ? one.DeadLetters != other.DeadLetters : one[setting] != other[setting]);
 }

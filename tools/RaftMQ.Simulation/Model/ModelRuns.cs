@@ -56,8 +56,7 @@ internal sealed class ModelRuns(ModelEngine engine)
         if (run >= 0)
         {
             All[run] = All[run] with { HasEnded = true };
-            EndConsumers(
-                consumer => Holder.RunOf(consumer.Id) == end.Run, ModelEnd.Closed, owner => Holder.RunOf(owner) == end.Run);
+            EndConsumers(consumer => Holder.RunOf(consumer.Id) == end.Run, owner => Holder.RunOf(owner) == end.Run);
         }
 
         return default;
@@ -66,20 +65,19 @@ internal sealed class ModelRuns(ModelEngine engine)
     public RequestResult Do(EndSession end)
     {
         ulong session = Holder.Of(engine.Run, end.Session);
-        EndConsumers(
-            consumer => consumer.Session == session, end.Lost ? ModelEnd.Lost : ModelEnd.Closed, owner => owner == session);
+        EndConsumers(consumer => consumer.Session == session, owner => owner == session);
         return default;
     }
 
     /// <summary>Ends consumers, and deletes the exclusive queues of their session or run.</summary>
-    private void EndConsumers(Func<ModelConsumer, bool> consumers, ModelEnd end, Func<ulong, bool> owners)
+    private void EndConsumers(Func<ModelConsumer, bool> consumers, Func<ulong, bool> owners)
     {
         engine.Work = engine.Limits.WorkPerAdvance;
         foreach (ModelQueue queue in engine.Queues.ToArray())
         {
             foreach (ModelConsumer consumer in queue.Consumers.Where(consumers))
             {
-                queue.Unsubscribe(consumer, end, withNode: engine.Run == 0);
+                queue.Unsubscribe(consumer, ends: true, withNode: engine.Run == 0);
                 engine.MarkChanged(queue);
             }
 

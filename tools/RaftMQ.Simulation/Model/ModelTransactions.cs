@@ -61,8 +61,7 @@ internal sealed class ModelTransactions(ModelEngine engine)
                 if (settle.Outcome is SettleOutcome.Accept or SettleOutcome.Discard)
                 {
                     ModelMessage message = queue.Find(receipt.Position)!;
-                    ModelQueue? freed = queue.IsNative ? queue : null;
-                    changes.Add(new ModelChange(freed, -1, -message.Length, message.IsShared ? 0 : -message.Length));
+                    changes.Add(new ModelChange(null, -1, -message.Length, message.IsShared ? 0 : -message.Length));
                 }
             }
         }

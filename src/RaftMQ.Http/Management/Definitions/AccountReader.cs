@@ -17,7 +17,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
     private static readonly string[] _userFields =
     [
         "name", "password", "password_hash", "hashing_algorithm", "tags", "administrator", "limits", "permissions",
-        "raftmq_password_hash", DefinitionExport.NativeField,
+        "raftmq_password_hash", UserRoutes.IsNative,
     ];
 
     private readonly Accounts _accounts = plan.State.Accounts;

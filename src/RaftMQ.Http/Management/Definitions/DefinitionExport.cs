@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Http.Policies;
+using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
@@ -14,11 +14,11 @@ namespace RaftMQ.Http.Management;
 /// </summary>
 internal sealed class DefinitionExport(HttpContext context, Definitions definitions, bool isWhole)
 {
-    /// <summary>The field that holds the exact <c>/v1</c> form of a queue or a policy.</summary>
-    public const string NativeField = "raftmq_native";
+    /// <summary>The flag of a queue that has the presets.</summary>
+    public const string Presets = "raftmq_presets";
 
-    /// <summary>The field that holds the settings of a stream that its arguments cannot express.</summary>
-    public const string OwnSettings = "raftmq_settings";
+    /// <summary>The field that holds the overrides of a queue, in the format of <c>/v1</c>.</summary>
+    public const string Overrides = "raftmq_overrides";
 
     /// <summary>The field that holds all keys of a policy, if RabbitMQ would refuse some of them.</summary>
     public const string OwnDefinition = "raftmq_definition";
@@ -32,11 +32,11 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     public const string FormatField = "rabbitmq_definition_format";
     public const string SingleHostFormat = "single_virtual_host";
 
-    private static readonly RabbitKey[] _keys =
-        [.. SettingTable.Rows.SelectMany(row => row.Keys), .. SettingTable.KeysWithoutEffect];
-
     private static readonly string[] _keysThatRabbitMqRefuses =
-        [.. _keys.Where(key => (key.Use & (KeyUse.Extension | KeyUse.Removed)) != 0).Select(key => key.Name)];
+    [
+        .. SettingTable.Rows.SelectMany(row => row.Keys).Concat(SettingTable.KeysWithoutEffect)
+            .Where(key => (key.Use & (KeyUse.Extension | KeyUse.Removed)) != 0).Select(key => key.Name),
+    ];
 
     /// <summary>The fields of <see cref="QueueJson"/> that describe a definition, and not its state.</summary>
     private static readonly string[] _definitionFields =
@@ -47,9 +47,6 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
 
     private readonly Dictionary<uint, string> _hosts =
         definitions.VirtualHosts.ToDictionary(host => host.Id, host => $"{host.Name}");
-
-    private readonly HashSet<uint> _hostsOfStreams =
-        [.. definitions.VirtualHosts.Where(host => host.DefaultQueueType == QueueType.Stream).Select(host => host.Id)];
 
     /// <param name="accounts">Null for the export of a single virtual host, which has no users.</param>
     /// <param name="version">The version of RaftMQ.</param>
@@ -71,7 +68,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         {
             writer.WriteString("original_vhost_name", $"{only.Name}");
             writer.WritePropertyName("metadata");
-            VirtualHostRoutes.Describe(only)["metadata"]!.WriteTo(writer);
+            VirtualHostRoutes.Describe(only, context.Session())["metadata"]!.WriteTo(writer);
         }
 
         foreach ((string name, IEnumerable<JsonObject> items) in ListsOf(accounts).Concat(ListsOfHosts()))
@@ -82,8 +79,6 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
 
         writer.WriteEndObject();
     }
-
-    private static JsonObject ObjectOf<T>(T value) => JsonSerializer.SerializeToNode(value, HttpJson.TypeOf<T>())!.AsObject();
 
     private static JsonObject WithoutState(JsonObject described) => new(
         described.Where(field => _definitionFields.Contains(field.Key))
@@ -102,13 +97,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         bool isParameter = policy.IsOperator && keys.Count > 0;
         JsonObject described = isParameter ? PolicyRoutes.ParameterOf(policy, host) : PolicyRoutes.Describe(policy, host);
         JsonNode owner = isParameter ? described["value"]! : described;
-        if (policy.Kind == PolicyKind.Native)
-        {
-            JsonObject native = ObjectOf(PolicyEndpoints.ResponseOf(policy));
-            native.Remove("policy");
-            described[NativeField] = native;
-        }
-        else if (keys.Count > 0 && keys.Count < owner["definition"]!.AsObject().Count)
+        if (keys.Count > 0 && keys.Count < owner["definition"]!.AsObject().Count)
         {
             described[OwnDefinition] = FieldJson.ToNode(policy.Definition);
             owner["definition"] = keys;
@@ -122,67 +111,28 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         return described;
     }
 
-    private JsonObject DescribeQueue(QueueInfo queue, string host)
+    private static JsonObject DescribeQueue(QueueInfo queue, string host)
     {
-        JsonObject arguments = FieldJson.ToNode(queue.Declaration.CurrentArguments);
-        var described = new JsonObject
+        JsonObject described = WithoutState(QueueJson.Of(queue, host, node: ""));
+        described.Remove("type");
+        if (queue.Declaration.HasPresets)
         {
-            ["name"] = queue.Name.ToString(),
-            ["vhost"] = host,
-            ["durable"] = queue.Declaration.Durable ?? true,
-            ["auto_delete"] = queue.Declared.AutoDelete,
-            ["arguments"] = arguments,
-        };
-        if (queue.Declaration is { Type: QueueType.Native or QueueType.Stream, Durable: null })
-        {
-            described[NativeField] = ObjectOf(SettingValues.Of(queue.Declaration.Settings, queue.Declaration.Sets));
-        }
-        else if (queue.Declared.IsStream && BeyondArguments(queue.Declaration) is { Count: > 0 } settings)
-        {
-            described[OwnSettings] = settings;
+            described[Presets] = true;
         }
 
-        if (queue.Declaration.Type == QueueType.Native)
+        if (queue.Layers.Overrides is { IsEmpty: false } overrides)
         {
-            ChooseType(arguments, queue.Declared.AutoDelete, _hostsOfStreams.Contains(queue.Name.VirtualHost));
+            described[Overrides] =
+                JsonSerializer.SerializeToNode(SettingValues.Of(overrides), HttpJson.TypeOf<QueueSettingValues>());
         }
 
         return described;
     }
 
-    /// <summary>Through <c>/v1</c>, a stream may get a limit of messages, or an age with a fraction of a second.</summary>
-    private static JsonObject BeyondArguments(QueueDeclaration stream)
-    {
-        QueueSettings shown =
-            QueueDeclaration.Of(stream.Type, stream.CurrentArguments, durable: true, autoDelete: false).Settings;
-        return ObjectOf(SettingValues.Of(
-            stream.Settings, setting => SettingTable.Of(setting).Get(shown) != SettingTable.Of(setting).Get(stream.Settings)));
-    }
-
-    /// <summary>
-    /// A native queue may have arguments of both queue types, but RabbitMQ refuses those of the other type. So this method names
-    /// the type that the arguments need. If they need both, the queue is classic and loses the arguments of a quorum queue.
-    /// </summary>
-    /// <param name="defaultsToStream">Whether RabbitMQ would make a stream of a queue without a type.</param>
-    private static void ChooseType(JsonObject arguments, bool isAutoDelete, bool defaultsToStream)
-    {
-        RabbitKey[] used = Array.FindAll(_keys, key => arguments.ContainsKey(key.Argument));
-        RabbitKey[] ofQuorum = Array.FindAll(used, key => key.Types == Targets.Quorum);
-        if (isAutoDelete || used.Any(key => key.Types == Targets.Classic))
-        {
-            Array.ForEach(ofQuorum, key => arguments.Remove(key.Argument));
-            arguments[QueueDeclaration.TypeArgument] = "classic";
-        }
-        else if (ofQuorum.Length > 0 || defaultsToStream)
-        {
-            arguments[QueueDeclaration.TypeArgument] = "quorum";
-        }
-    }
-
     private IEnumerable<(string, IEnumerable<JsonObject>)> ListsOf(Accounts? accounts) => accounts is null ? [] :
     [
         ("users", accounts.Users.Select(UserRoutes.Export)),
-        ("vhosts", definitions.VirtualHosts.Select(VirtualHostRoutes.Describe)),
+        ("vhosts", definitions.VirtualHosts.Select(host => VirtualHostRoutes.Describe(host, context.Session()))),
         ("permissions",
             Describe(PermissionRoutes.ToExport(accounts, _hosts.Keys), each => each.VirtualHost, PermissionRoutes.Describe)),
         ("topic_permissions",

@@ -267,7 +267,7 @@ internal sealed class PlannedHost(string name, VirtualHostInfo? existing)
 
     public bool IsDeleted => existing?.IsDeleted == true;
 
-    public QueueType DefaultQueueType { get; set; } = existing?.DefaultQueueType ?? QueueType.Classic;
+    public QueueType? DefaultQueueType { get; set; } = existing?.DefaultQueueType;
 
     public ResourceLimits Limits { get; set; } = existing?.Limits ?? ResourceLimits.None;
 

@@ -13,15 +13,14 @@ internal sealed class PolicyReader(ImportPlan plan)
         ["federation-upstream", "federation-upstream-set", "federation-upstream-pattern", "shards-per-node", "routing-key"];
 
     private static readonly string[] _policyFields =
-    [
-        "name", "pattern", "apply-to", "definition", "priority", DefinitionExport.NativeField, DefinitionExport.OwnDefinition,
-        DefinitionExport.OperatorField,
-    ];
+        ["name", "pattern", "apply-to", "definition", "priority", DefinitionExport.OwnDefinition, DefinitionExport.OperatorField];
 
     private static readonly string[] _parameterFields =
         ["name", "component", "value", LimitRoutes.OwnValue, DefinitionExport.OwnDefinition];
 
     private readonly ILookup<uint, Policy> _existing = plan.State.Definitions.Policies.ToLookup(policy => policy.VirtualHost);
+    private readonly Dictionary<(uint Host, Utf8Text Name, bool IsOperator), Policy> _byName =
+        plan.State.Definitions.Policies.ToDictionary(policy => (policy.VirtualHost, policy.Name, policy.IsOperator));
 
     /// <summary>For each virtual host, the steps of work that matching a name against all its policies may take.</summary>
     private readonly Dictionary<PlannedHost, long> _work = [];
@@ -66,22 +65,13 @@ internal sealed class PolicyReader(ImportPlan plan)
         item = item with { Kind = isOperator ? "operator policy" : "policy" };
         PlannedHost host = plan.HostOf(item);
         ImportPlan.RequireName(item);
-        Policy? policy = entry.NativeObject<SetPolicyRequest>(DefinitionExport.NativeField) is { } native
-            ? PolicyEndpoints.PolicyOf(host.Id, item.Name, native)
-            : SupportedKeys(item, entry, fields) is { } definition
-                ? PolicyRoutes.Read(host.Id, item.Name, fields, definition, isOperator)
-            : null;
-        if (policy is null)
+        if (SupportedKeys(item, entry, fields) is not { } definition)
         {
             return;
         }
 
-        if (policy.Kind == PolicyKind.Native && policy.Pattern.Bytes.Length > byte.MaxValue)
-        {
-            throw ImportPlan.Invalid("the pattern is too long", $"use at most {byte.MaxValue} bytes");
-        }
-
-        foreach (string warning in policy.Kind == PolicyKind.Native ? [] : PolicyRoutes.WarningsOf(policy))
+        Policy policy = PolicyRoutes.Read(host.Id, item.Name, fields, definition, isOperator);
+        foreach (string warning in PolicyRoutes.WarningsOf(policy))
         {
             plan.Notes.Warn(item, warning);
         }
@@ -122,8 +112,7 @@ internal sealed class PolicyReader(ImportPlan plan)
 
     private void CheckLimits(ImportItem item, PlannedHost host, Policy policy)
     {
-        Policy? former =
-            _existing[host.Id].FirstOrDefault(each => each.Name == policy.Name && each.IsOperator == policy.IsOperator);
+        Policy? former = _byName.GetValueOrDefault((host.Id, policy.Name, policy.IsOperator));
         if (former is null)
         {
             plan.Limits.Add(item, host, DefinitionSize.Of(policy));

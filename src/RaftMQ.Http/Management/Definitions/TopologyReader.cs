@@ -10,7 +10,7 @@ namespace RaftMQ.Http.Management;
 
 /// <summary>
 /// Plans the queues, exchanges and bindings of a definitions file. As in RabbitMQ, a queue or an exchange that exists stays as it
-/// is. A difference to the file is a warning.
+/// is. A difference to the file is a warning. Only the overrides that the file names are set on an existing queue, too.
 /// </summary>
 internal sealed class TopologyReader
 {
@@ -22,7 +22,7 @@ internal sealed class TopologyReader
     private const string OfRabbitMq = "amq.rabbitmq.";
 
     private static readonly string[] _queueFields =
-        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.NativeField, DefinitionExport.OwnSettings];
+        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.Presets, DefinitionExport.Overrides];
 
     private static readonly string[] _exchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
 
@@ -95,24 +95,12 @@ internal sealed class TopologyReader
     private static bool AreEqual(FieldTable one, FieldTable other) =>
         JsonNode.DeepEquals(FieldJson.ToNode(one), FieldJson.ToNode(other));
 
-    /// <summary>Reads settings of <c>/v1</c>, and refuses those that the type of the queue does not have.</summary>
-    /// <param name="type">Null if the settings decide the type.</param>
-    private static SettingChanges ChangesOf(QueueSettingValues values, QueueType? type = null)
-    {
-        SettingChanges changes = SettingValues.ToChanges(values);
-        QueueSetting wrong = EffectiveSettings.FirstFixed(changes, type ?? QueueDeclaration.Of(changes).Type);
-        return wrong == QueueSetting.None ? changes : throw new ProblemException(Outcomes.FixedSetting(wrong));
-    }
-
     private void ReadQueue(ImportItem item, ManagementFields fields)
     {
         bool isFirst = _inFile.Add(item);
         PlannedHost host = _plan.HostOf(item);
         ImportPlan.RequireName(item);
-        QueueDeclaration? declaration = fields.NativeObject<QueueSettingValues>(DefinitionExport.NativeField) is { } native
-            ? QueueDeclaration.Of(ChangesOf(native))
-            : ReadDeclaration(item, host, fields);
-        if (declaration is null)
+        if (ReadDeclaration(item, host, fields) is not { } declaration)
         {
             _leftOut.Add(item);
             return;
@@ -123,16 +111,30 @@ internal sealed class TopologyReader
             Notes.Count(item);
         }
 
-        if (_queues.TryAdd(item, declaration))
+        bool isNew = _queues.TryAdd(item, declaration);
+        var layers = new SettingLayers(_queues[item])
         {
-            _plan.Limits.Add(item, host, DefinitionSize.Of(QueueName.Of(item.Name), declaration));
-            _plan.Add(new ImportStep(
-                ImportStage.Queues, item, () => _plan.Session.DeclareQueueAsync(QueueName.Of(item.Name, host.Id), declaration)));
+            Overrides = SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(DefinitionExport.Overrides) ?? []),
+        };
+        if (layers.Overrides.Values.FirstOrDefault(each => !each.Row.IsOf(layers.Declaration.Type)).Row is { } row)
+        {
+            throw new ProblemException(Outcomes.IdleSetting(row, layers.Declaration.Type));
+        }
+
+        if (isNew)
+        {
+            _plan.Limits.Add(item, host, DefinitionSize.Of(QueueName.Of(item.Name), layers));
         }
         else
         {
             WarnOfDifference(
                 item, isFirst, _leftOut.Contains(item) ? "it is exclusive" : DifferenceOf(_queues[item], declaration));
+        }
+
+        if (isNew || (isFirst && !layers.Overrides.IsEmpty && !_leftOut.Contains(item)))
+        {
+            _plan.Add(new ImportStep(
+                ImportStage.Queues, item, () => _plan.Session.ImportQueueAsync(QueueName.Of(item.Name, host.Id), layers, isNew)));
         }
     }
 
@@ -149,7 +151,8 @@ internal sealed class TopologyReader
         }
 
         QueueDeclaration declaration = QueueArguments.Read(
-            QueueName.Of(item.Name), arguments, (durable, autoDelete, 0), host.DefaultQueueType, out string? fault);
+            QueueName.Of(item.Name), arguments, (durable, autoDelete, 0),
+            host.DefaultQueueType ?? _plan.Session.DefaultQueueTypeOf(default), out string? fault);
         if (fault is not null && declaration.Fault() is not null)
         {
             throw ImportPlan.Invalid(fault);
@@ -158,31 +161,35 @@ internal sealed class TopologyReader
         if (fault is not null)
         {
             // RabbitMQ accepts such a file, and creates everything but this queue.
-            string kind = QueueArguments.NameOf(declaration.Type);
+            string kind = QueueDeclaration.NameOf(declaration.Type);
             Notes.Skip(item, $"a {kind} queue must be durable and not auto-delete, so RabbitMQ leaves it out, too");
             return null;
         }
 
-        if (QueueArguments.WithoutEffect(arguments) is [_, ..] idle)
+        if (new EffectiveSettings(new(declaration)).Idle.ToArray() is [_, ..] idle)
         {
             Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
         }
 
-        if (fields.Text("type") is { } shown && shown != QueueArguments.NameOf(declaration.Type))
+        if (fields.Text("type") is { } shown && shown != QueueDeclaration.NameOf(declaration.Type))
         {
             Notes.Warn(item, $"the field type has no effect, as in RabbitMQ; use the argument {QueueDeclaration.TypeArgument}");
         }
 
-        return fields.NativeObject<QueueSettingValues>(DefinitionExport.OwnSettings) is { } own
-            ? declaration.With(ChangesOf(own, declaration.Type))
-            : declaration;
+        var withPresets = QueueDeclaration.WithPresets(declaration.Type);
+        return !fields.Flag(DefinitionExport.Presets) ? declaration
+            : DifferenceOf(withPresets, declaration) is null ? withPresets
+            : throw ImportPlan.Invalid(
+                $"a queue with {DefinitionExport.Presets} is durable, and has no argument but its type",
+                $"use {DefinitionExport.Overrides} for its settings");
     }
 
-    private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) =>
-        wanted.Durable is null ? current.Equals(wanted) ? null : "it has other settings"
-        : current.Difference(wanted) is var (name, received, present) ? $"{name} is {present}, not {received}"
-        : current.Type == QueueType.Native || AreEqual(current.CurrentArguments, wanted.Arguments) ? null
-        : "it has other arguments";
+    private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) => current.Difference(wanted) switch
+    {
+        var (name, received, present) => $"{name} is {present}, not {received}",
+        _ when wanted.HasPresets && !current.HasPresets => "it has no presets",
+        _ => AreEqual(current.Arguments, wanted.Arguments) ? null : "it has other arguments",
+    };
 
     private void WarnOfDifference(ImportItem item, bool isFirst, string? difference)
     {

@@ -39,7 +39,7 @@ internal static class StatisticsJson
     };
 
     /// <summary>Adds the lengths, counters and rates of a queue.</summary>
-    public static JsonObject AddQueue(JsonObject json, QueueWithPolicies queue, HistoryView history, StatisticsQuery query)
+    public static JsonObject AddQueue(JsonObject json, QueueWithStatistics queue, HistoryView history, StatisticsQuery query)
     {
         if (query is { IsDisabled: true, WantsQueueTotals: false })
         {

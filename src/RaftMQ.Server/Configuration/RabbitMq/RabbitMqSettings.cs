@@ -29,7 +29,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
     {
         keys.ReadAll(folder);
         RequireOwnLogins();
-        configuration = WithMessageSize(WithLoopbackUsers(WithManagementPort(WithAmqpPort(configuration))));
+        configuration = WithQueueType(WithMessageSize(WithLoopbackUsers(WithManagementPort(WithAmqpPort(configuration)))));
         return configuration.Definitions.Location is not null ? configuration
             : configuration with { Definitions = configuration.Definitions with { Location = TakeDefinitions(folder) } };
     }
@@ -245,6 +245,17 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
             ? configuration.With(ListenerKind.Client, client) : configuration;
         return isClientOpen && address == client ? configuration.Without(ListenerKind.Management)
             : configuration.With(ListenerKind.Management, address);
+    }
+
+    private ServeConfiguration WithQueueType(ServeConfiguration configuration)
+    {
+        const string Key = "default_queue_type";
+        return configuration.DefaultQueueType is not null || keys.Take(Key) is not { } name ? configuration : configuration with
+        {
+            // The files of Erlang terms name the module of the type, for example rabbit_quorum_queue.
+            DefaultQueueType = QueueDeclaration.TypeNamed(name.Split('_') is ["rabbit", var type, "queue"] ? type : name)
+                ?? throw new ConfigurationException(Key, "this is not classic, quorum or stream"),
+        };
     }
 
     /// <summary>Applies a lower limit. A higher one is ignored, because the default is as high as the memory allows.</summary>

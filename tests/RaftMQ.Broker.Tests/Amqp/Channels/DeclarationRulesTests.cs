@@ -53,12 +53,13 @@ public sealed class DeclarationRulesTests : ChannelTest
     }
 
     [Fact]
-    public async Task A_queue_of_v1_accepts_the_arguments_that_say_the_same()
+    public async Task A_declaration_is_never_compared_with_presets_or_overrides()
     {
-        await Cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), new QueueSettings { MaxFailures = 3, MaxMessages = 5 }));
+        await Cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default with { MaxMessages = 5 }));
 
-        await DeclareAsync("a", ("x-delivery-limit", 2), ("x-max-length", 5), ("x-overflow", "reject-publish"));
-        (await RefusalAsync(DeclareAsync("a", ("x-delivery-limit", 2), ("x-max-length", 5)))).ShouldContain("'x-overflow'");
+        await DeclareAsync("a");
+        (await RefusalAsync(DeclareAsync("a", ("x-max-length", 5)))).ShouldContain("received '5' but current is none");
+        (await RefusalAsync(DeclareAsync("a", ("x-queue-type", "quorum")))).ShouldContain("but current is 'classic'");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using RabbitMQ.Client;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
+using RaftMQ.Queues.Results;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Amqp.Tests.Channels;
@@ -28,17 +29,20 @@ public sealed class DeclarationTests : ChannelTest
     }
 
     [Fact]
-    public async Task Declarations_of_other_protocols_fit_any_durability_and_type()
+    public async Task A_declaration_with_presets_matches_any_flags_and_arguments_of_its_type()
     {
-        await DeclareAsync("of-amqp", ("x-queue-type", "quorum"));
-        foreach (string queue in (string[])["of-amqp", "of-http"])
+        await Channel.QueueDeclareAsync("a", durable: false, exclusive: false, autoDelete: true);
+        await DeclareAsync("b", ("x-max-length", 5));
+        await DeclareAsync("c", ("x-queue-type", "quorum"));
+
+        List<Refusal> refusals = [];
+        foreach (string queue in (string[])["a", "b", "c"])
         {
             QueueRequest declare = QueueRequest.Of(new DeclareQueue(QueueName.Of(queue), QueueSettings.Default));
-            (await Cluster.QueuesOf(1).SubmitAsync(declare, default)).Reply.Declared.Id.ShouldNotBe(0u);
+            refusals.Add((await Cluster.QueuesOf(1).SubmitAsync(declare, default)).Reply.Refusal);
         }
 
-        await DeclareAsync("of-http", ("x-queue-type", "classic"));
-        await Channel.QueueDeclareAsync("of-http", durable: false, exclusive: false, autoDelete: false);
+        refusals.ShouldBe([Refusal.None, Refusal.None, Refusal.SettingsDiffer]);
     }
 
     [Fact]

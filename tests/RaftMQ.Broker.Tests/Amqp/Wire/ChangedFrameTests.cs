@@ -85,7 +85,8 @@ public sealed class ChangedFrameTests
         try
         {
             ReadOnlyMemory<byte> addressed = isValid ? PropertyBytes.With(encoded, PropertyBytes.ReplyTo, "me"u8) : encoded;
-            ReadOnlyMemory<byte> delivered = PropertyBytes.Delivered(addressed, DeadLetter, failures: 1);
+            ReadOnlyMemory<byte> delivered =
+                PropertyBytes.Delivered(addressed, new() { Origin = DeadLetter, Message = default(Message).WithFailures(1) });
             Assert.Equal(isValid, MessageProperties.TryRead(delivered, out _));
         }
         catch (AmqpException refused)

@@ -27,12 +27,13 @@ public sealed class OperationKindTests
     [
         new Publish(MessageContent.For(_queue, new byte[1])), new Receive(_queue, 1, 1),
         new Settle(1, SettleOutcome.Accept, ReceiptList.Of(new Receipt(1, 1))), new Transaction([], []),
-        new Subscribe(_queue, 1, 1, 1), new SetPrefetch(1, 1), new Cancel(1, true), new EndSession(1, true),
+        new Subscribe(_queue, 1, 1, 1), new SetPrefetch(1, 1), new Cancel(1, true), new EndSession(1),
         new DeclareQueue(_queue, QueueSettings.Default), new ChangeQueue(_queue, new SettingChanges()),
         new DeleteQueue(_queue), new PurgeQueue(_queue), new RedriveQueue(_queue),
         new ChangeMessage(_queue, default, MessageAction.Move, _name), new PauseQueue(_queue, IsPaused: true),
         new DeclareExchange(0, _name, default), new DeleteExchange(0, _name), new Bind(0, _name, _name, _name),
-        new SetPolicy(new Policy(0, _name, _name, 0, new SettingChanges())), new DeletePolicy(0, _name),
+        new SetPolicy(new Policy(0, _name, _name, 0, default).Define(new SettingChanges().Set(QueueSetting.MaxBytes, 1), out _)!),
+        new DeletePolicy(0, _name),
         new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxQueues, 1)),
         .. _ofAdministrators,
     ];

@@ -64,7 +64,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         await Api.Put("/v1/queues/log/offsets/audit", """{"offset":1}""");
         await OutputAsync("queue set log --max-messages 2");
 
-        (await OutputAsync("queue list")).ShouldEndWith("first-offset\tnext-offset\nlog\t2\t0\t0\t0\t0\t0\t3\t5\n");
+        (await OutputAsync("queue list")).ShouldEndWith("first-offset\tnext-offset\nlog\tstream\t2\t0\t0\t0\t0\t0\t3\t5\n");
         (await OutputAsync("queue show log")).ShouldEndWith("first-offset\t3\nnext-offset\t5\nreader audit\toffset 1, lag 4\n");
         (await OutputAsync("queue explain log")).ShouldEndWith(
             "raftmq read log\nits retention (max-messages 2) has removed 3 messages\n"

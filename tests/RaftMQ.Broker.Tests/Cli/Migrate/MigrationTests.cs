@@ -222,15 +222,15 @@ public sealed class MigrationTests : IAsyncLifetime
         await channel.QueueDeclareAsync("own", cancellationToken: Cancelled);
         await channel.BasicPublishAsync("", "own", Encoding.UTF8.GetBytes("x"), Cancelled);
         await channel.QueueDeclarePassiveAsync("own", Cancelled);
-        await _source.SendAsync("PUT", "v1/queues/native", """{"maxFailures":3}""");
-        await _source.SendAsync("POST", "v1/queues/native/messages", """{"body":"x","delayMs":600000}""");
+        await _source.SendAsync("PUT", "v1/queues/later", """{"maxFailures":3}""");
+        await _source.SendAsync("POST", "v1/queues/later/messages", """{"body":"x","delayMs":600000}""");
 
         MigrationReport report = await RunAsync();
 
         report.Left.Select(left => $"{left.Queue} {left.Messages} {left.Kind}")
-            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "native 1 delayed", "own 1 exclusive"], ignoreOrder: true);
+            .ShouldBe(["jobs 1 ready", "jobs 1 unacknowledged", "later 1 delayed", "own 1 exclusive"], ignoreOrder: true);
         (await _target.TakeAllAsync("jobs")).ShouldBe(["small"]);
-        ((int?)(await _target.GetAsync("v1/queues/native"))?["settings"]?["maxFailures"]).ShouldBe(3);
+        ((int?)(await _target.GetAsync("v1/queues/later"))?["overrides"]?["maxFailures"]).ShouldBe(3);
     }
 
     [Theory]
@@ -362,7 +362,7 @@ public sealed class MigrationTests : IAsyncLifetime
         await using var target = new RemoteBroker(BrokerAddress.Parse("--to", [_target.AmqpUrl, api.Url], user => user));
         await Task.WhenAll(source.FindAsync(null, Cancelled), target.FindAsync(null, Cancelled));
         var queue = new ListedQueue(new() { ["vhost"] = "/", ["name"] = "jobs" });
-        var move = new QueueMove(new(source, target, MaxMessageBytes: 100, Cancelled), queue, "/", isNative: false);
+        var move = new QueueMove(new(source, target, MaxMessageBytes: 100, Cancelled), queue, "/");
 
         await move.PassAsync(TimeSpan.MaxValue);
         move.Problem.ShouldNotBeNull();

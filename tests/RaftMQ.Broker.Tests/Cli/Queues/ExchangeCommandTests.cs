@@ -65,11 +65,11 @@ public sealed class ExchangeCommandTests
     [Fact]
     public async Task A_policy_has_the_settings_of_queues()
     {
-        using FakeApi api = new FakeApi().On("PUT /v1/policies/short", "{}");
+        using FakeApi api = new FakeApi().On("PUT /v1/policies/short", """{"queueTypes":["classic","quorum"]}""");
 
-        (await api.RunAsync("policy", "set", "short", "--pattern", "j*", "--priority", "1", "--time-to-live-ms", "5"))
-            .ShouldBe((0, "set\n", ""));
+        (await api.RunAsync("policy", "set", "short", "--pattern", "^j", "--priority", "1", "--time-to-live-ms", "5"))
+            .ShouldBe((0, "set, for the queue types classic, quorum\n", ""));
 
-        api.Requests.ShouldBe(["""PUT /v1/policies/short {"pattern":"j*","priority":1,"settings":{"timeToLiveMs":5}}"""]);
+        api.Requests.ShouldBe(["""PUT /v1/policies/short {"pattern":"^j","priority":1,"settings":{"timeToLiveMs":5}}"""]);
     }
 }

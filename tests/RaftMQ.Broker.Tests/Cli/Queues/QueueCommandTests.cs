@@ -7,8 +7,9 @@ namespace RaftMQ.Cli.Tests.Queues;
 public sealed class QueueCommandTests
 {
     private const string Jobs =
-        """{"queue":"jobs","ready":3,"held":1,"delayed":0,"parked":2,"bytes":63,"published":9,"accepted":3,"expired":0"""
-        + ""","dropped":0,"consumers":0,"policy":null,"settings":{"maxFailures":5,"maxMessages":null}}""";
+        """{"queue":"jobs","type":"quorum","ready":3,"held":1,"delayed":0,"parked":2,"bytes":63,"published":9"""
+        + ""","accepted":3,"expired":0,"dropped":0,"consumers":0,"policy":null"""
+        + ""","settings":{"maxFailures":5,"maxMessages":null}}""";
 
     [Fact]
     public async Task Settings_are_options_with_the_names_of_the_API()
@@ -50,8 +51,8 @@ public sealed class QueueCommandTests
         (int code, string output, string error) = await api.RunAsync("queue", "list", "--search", "j");
 
         (code, error).ShouldBe((0, ""));
-        output.ShouldBe(
-            "queue\tready\theld\tdelayed\tparked\tconsumers\njobs\t3\t1\t0\t2\t0\njust\t0\tnone\tnone\tnone\tnone\n");
+        output.ShouldBe("queue\ttype\tready\theld\tdelayed\tparked\tconsumers\n"
+            + "jobs\tquorum\t3\t1\t0\t2\t0\njust\tnone\t0\tnone\tnone\tnone\tnone\n");
         (await api.RunAsync("queue", "list", "--search", "j", "--json")).Output
             .ShouldBe($$"""{"queues":[{{Jobs}},{"queue":"just","ready":0}]}""" + "\n");
     }
@@ -61,7 +62,8 @@ public sealed class QueueCommandTests
     {
         using FakeApi api = new FakeApi().On("GET /v1/queues/jobs", Jobs);
 
-        (await api.RunAsync("queue", "show", "jobs")).Output.ShouldEndWith("policy\tnone\nmax-failures\t5\nmax-messages\tnone\n");
+        (await api.RunAsync("queue", "show", "jobs")).Output
+            .ShouldEndWith("policy\tnone\nmax-failures\t5\nmax-messages\tnone\noverrides\tnone\n");
         (await api.RunAsync("queue", "show", "jobs", "--json")).Output.ShouldBe(Jobs + "\n");
     }
 

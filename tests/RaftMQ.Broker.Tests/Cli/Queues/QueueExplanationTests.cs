@@ -61,7 +61,7 @@ public sealed class QueueExplanationTests
     [Theory]
     [InlineData("""{"parked":1,"settings":{"deadLetterQueue":"failed"}}""", "missing or full")]
     [InlineData("""{"parked":1,"settings":{"deadLetterExchange":"failed"}}""", "more than 16 queues")]
-    [InlineData("""{"parked":1,"settings":{"overflow":"dead-letter-oldest"}}""", "no target for dead letters")]
+    [InlineData("""{"parked":1,"settings":{}}""", "failed too often or were rejected")]
     public void The_reasons_for_parked_messages_depend_on_the_settings(string info, string reason) =>
         QueueProblems.Explain(FactsOf(info)).First().ShouldContain(reason);
 
@@ -77,13 +77,12 @@ public sealed class QueueExplanationTests
     }
 
     [Fact]
-    public void A_policy_is_named_with_its_settings() =>
-        QueueProblems.Explain(FactsOf("""{"ready":1,"policy":"short"}""") with
-        {
-            Policy = JsonSerializer.Deserialize(
-                """{"policy":"short","pattern":"j*","priority":0,"settings":{"timeToLiveMs":5,"overflow":"reject"}}""",
-                ContractJson.Default.PolicyResponse),
-        }).Last().ShouldBe("the policy short changes these settings: time-to-live-ms 5, overflow reject");
+    public void A_policy_and_the_overrides_are_named_with_their_settings() => QueueProblems.Explain(FactsOf("""
+        {"ready":1,"policy":"short","settings":{"timeToLiveMs":5,"overflow":"reject","maxBytes":null,"maxFailures":10},
+        "diagnosis":{"origins":{"timeToLiveMs":"policy","overflow":"policy","maxBytes":"override","maxFailures":"preset"}}}
+        """)).TakeLast(2).ShouldBe([
+            "the policy short sets: time-to-live-ms 5, overflow reject",
+            "overrides, which raftmq queue unset jobs removes, set: max-bytes none"]);
 
     [Theory]
     [InlineData("deadLetterQueue", null,
@@ -111,7 +110,7 @@ public sealed class QueueExplanationTests
     [Fact]
     public void Arguments_without_effect_are_named() =>
         QueueProblems.Explain(FactsOf("""{"diagnosis":{"state":"idle","text":"idle","idleArguments":["x-retyr"]}}""")).Last()
-            .ShouldBe("these arguments have no effect: x-retyr; they are mistyped, or only tune RabbitMQ");
+            .ShouldBe("these have no effect here: x-retyr");
 
     private static QueueFacts FactsOf(string info)
     {

@@ -12,6 +12,21 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
     }
 
     [Fact]
+    public async Task An_override_is_set_shown_capped_and_removed()
+    {
+        await OutputAsync("queue create jobs --type quorum --max-failures 3");
+        await Api.Put("/api/operator-policies/%2F/cap", """{"pattern":"jobs","definition":{"max-length":5}}""");
+
+        (await OutputAsync("queue set jobs --max-messages 9"))
+            .ShouldBe("stored, but an operator policy keeps max-messages at 5\n");
+        (await OutputAsync("queue show jobs")).ShouldEndWith("overrides\tmax-failures, max-messages\n");
+        (await OutputAsync("queue unset jobs max-failures")).ShouldBe("unset\n");
+        (await OutputAsync("queue show jobs")).ShouldContain("max-failures\t10\n");
+        await OutputAsync("queue unset jobs");
+        (await OutputAsync("queue show jobs")).ShouldEndWith("overrides\tnone\n");
+    }
+
+    [Fact]
     public async Task An_explanation_names_the_bindings_and_the_policy_until_it_is_deleted()
     {
         await Api.Put("/v1/queues/jobs", "{}");
@@ -23,7 +38,7 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
         await OutputAsync("policy delete limits");
 
         findings.ShouldContain("it is bound to orders with \"order.*\"");
-        findings.ShouldContain("the policy limits changes these settings: max-messages 7");
+        findings.ShouldContain("the policy limits sets: max-messages 7");
         (await OutputAsync("queue explain jobs")).ShouldNotContain("the policy");
     }
 

@@ -177,7 +177,10 @@ public sealed class ExchangeTests
         JsonElement queue = (await service.Get("/v1/queues/orders.eu")).Json;
         queue.GetProperty("policy").GetString().ShouldBe("limits");
         queue.GetProperty("settings").GetProperty("maxMessages").GetInt32().ShouldBe(7);
-        const string Policy = """{"policy":"limits","pattern":"orders.*","priority":0,"settings":{"maxMessages":7}}""";
+        const string Policy = """{"policy":"limits","pattern":"orders.*","applyTo":"queues","""
+            + """
+              "queueTypes":["classic","quorum"],"definition":{"max-length":7},"priority":0,"settings":{"maxMessages":7}}
+              """;
         (await service.Get("/v1/policies/limits")).ShouldRespond(200, Policy);
         (await service.Get("/v1/policies")).ShouldRespond(200, $$"""{"policies":[{{Policy}}]}""");
         (await DeleteAsync(service, "/v1/policies/limits")).ShouldRespond(200, "{}");
@@ -216,7 +219,9 @@ public sealed class ExchangeTests
         await service.Put("/v1/queues/a");
         await TwiceAsync(HttpMethod.Put, News, """{"type":"fanout"}""", """{"exchange":"news","created":true}""");
         await TwiceAsync(HttpMethod.Post, News + "/bindings", """{"queue":"a"}""", """{"id":1,"created":true}""");
-        await TwiceAsync(HttpMethod.Put, "/v1/policies/p", """{"pattern":"*","settings":{}}""", """{"policy":"p"}""");
+        await TwiceAsync(
+            HttpMethod.Put, "/v1/policies/p", """{"pattern":".","settings":{"maxFailures":1}}""",
+            """{"policy":"p","queueTypes":["classic","quorum"]}""");
         await TwiceAsync(HttpMethod.Put, "/v1/vhosts/test", null, """{"vhost":"test","created":true}""");
         await TwiceAsync(HttpMethod.Delete, "/v1/vhosts/test", null, """{"queues":0}""");
         await TwiceAsync(HttpMethod.Delete, "/v1/policies/p", null, "{}");

@@ -38,7 +38,7 @@ public sealed class GroupAndStreamTests : IAsyncLifetime
         await _service.Put("/v1/queues/a", """{"stream":true,"timeToLiveMs":1500,"maxMessages":7,"maxBytes":900}""");
         await _service.Put("/api/queues/%2F/b", """{"durable":true,"arguments":{"x-max-age":"7D"}}""");
         (await _service.Patch("/v1/queues/b", """{"maxMessages":5}""")).Status.ShouldBe(200);
-        await _service.Put("/v1/queues/c", """{"maxPerGroup":2,"groupByRoutingKey":true}""");
+        await _service.Put("/v1/queues/c", """{"type":"quorum","maxPerGroup":2,"groupByRoutingKey":true}""");
         await _service.Put("/api/queues/%2F/d", """{"arguments":{"x-max-per-group":3}}""");
         (await _service.Put("/api/policies/%2F/p", """{"pattern":"d","definition":{"max-per-group":1}}""")).Status.ShouldBe(201);
         await using Service second = await StartAsync();
@@ -48,9 +48,9 @@ public sealed class GroupAndStreamTests : IAsyncLifetime
 
         export.Json.GetProperty("queues").EnumerateArray().Select(queue => $"{queue.GetProperty("arguments")}").ShouldBe(
             [
-                """{"x-queue-type":"stream","x-max-age":"2s","x-max-length-bytes":900}""",
+                """{"x-queue-type":"stream"}""",
                 """{"x-max-age":"7D","x-queue-type":"stream"}""",
-                """{"x-max-per-group":2,"x-group-by-routing-key":true,"x-queue-type":"quorum"}""",
+                """{"x-queue-type":"quorum"}""",
                 """{"x-max-per-group":3,"x-queue-type":"classic"}""",
             ]);
         export.Json.GetProperty("policies").GetArrayLength().ShouldBe(0);
@@ -64,8 +64,8 @@ public sealed class GroupAndStreamTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""{"name":"a","raftmq_native":{"stream":true,"maxPerGroup":1}}""", "maxPerGroup")]
-    [InlineData("""{"name":"a","raftmq_settings":{"stream":true}}""", "stream is fixed")]
+    [InlineData("""{"name":"a","arguments":{"x-queue-type":"stream"},"raftmq_overrides":{"maxPerGroup":1}}""", "maxPerGroup")]
+    [InlineData("""{"name":"a","raftmq_overrides":{"stream":true}}""", "type is fixed")]
     [InlineData("""{"name":"a","arguments":{"x-queue-type":"stream","x-max-age":"soon"}}""", "x-max-age")]
     public async Task A_wrong_stream_refuses_the_file_before_any_change(string queue, string reason)
     {

@@ -259,15 +259,6 @@ public sealed class ManagementApiTests
             .Status.ShouldBe(400);
     }
 
-    [Theory]
-    [InlineData("jobs*", "^jobs")]
-    [InlineData("*", ".*")]
-    [InlineData("*eu", "eu$")]
-    [InlineData("amq.gen-*", @"^amq\.gen-")]
-    [InlineData("a*b", "^a.*b$")]
-    public void The_pattern_of_a_policy_of_v1_is_shown_as_a_regular_expression(string pattern, string regex) =>
-        PolicyPattern.ToRegex(pattern).ShouldBe(regex);
-
     [Fact]
     public async Task A_virtual_host_is_deleted_with_its_queues()
     {
@@ -295,7 +286,7 @@ public sealed class ManagementApiTests
         await first.Post("/api/bindings/test/e/dead/q/jobs", """{"arguments":{"x-match":"any","size":1}}""");
         await first.Put(
             "/api/policies/test/short", """{"pattern":"^j","definition":{"max-length":7,"overflow":"reject-publish"}}""");
-        await first.Put("/v1/policies/slow?vhost=test", """{"pattern":"j*","settings":{"retryFactor":3}}""");
+        await first.Put("/v1/policies/slow?vhost=test", """{"pattern":"^j","settings":{"retryFactor":3}}""");
         string definitions = (await first.Get("/api/definitions")).Body;
 
         await using Service second = await StartAsync();
@@ -304,7 +295,7 @@ public sealed class ManagementApiTests
 
         (await second.Get("/api/definitions")).Body.ShouldBe(definitions);
         definitions.ShouldContain("x-match");
-        definitions.ShouldContain("""{"x-delivery-limit":3,"x-dead-letter-exchange":"dead","x-queue-type":"quorum"}""");
+        definitions.ShouldContain(""":true,"raftmq_overrides":{"maxFailures":4,"deadLetterQueue":null,""");
         (await first.Get("/api/definitions")).Json.GetProperty("policies").GetRawText()
             .ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
         (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(400);

@@ -83,15 +83,15 @@ public sealed class ManagementPolicyTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""{"timeToLiveMs":5,"retryFactor":3,"maxBytes":null}""")]
+    [InlineData("""{"timeToLiveMs":5,"retryFactor":3,"maxBytes":8}""")]
     [InlineData("""{"retryDelayMs":7,"isolatePoison":false}""")]
-    [InlineData("""{"maxMessages":9,"overflow":"reject-and-dead-letter"}""")]
+    [InlineData("""{"maxMessages":9,"overflow":"reject-and-dead-letter","deadLetterQueue":"dead"}""")]
     [InlineData("""{"maxMessages":9,"overflow":"drop-oldest","deadLetterQueue":"dead"}""")]
-    [InlineData("""{"overflow":"dead-letter-oldest","deadLetterExchange":"x","deadLetterRoutingKey":"k"}""")]
+    [InlineData("""{"overflow":"drop-oldest","deadLetterExchange":"x","deadLetterRoutingKey":"k"}""")]
     public async Task Queues_and_policies_of_v1_survive_an_export(string settings)
     {
         (await _service.Put("/v1/queues/own", settings)).Status.ShouldBe(201);
-        (await _service.Put("/v1/policies/p", $$"""{"pattern":"j*.x","priority":2,"settings":{{settings}}}""")).Status
+        (await _service.Put("/v1/policies/p", $$"""{"pattern":"^j","priority":2,"settings":{{settings}}}""")).Status
             .ShouldBe(200);
         await using Service second = await StartAsync();
 

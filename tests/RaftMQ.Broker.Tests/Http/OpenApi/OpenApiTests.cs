@@ -50,7 +50,6 @@ public sealed class OpenApiTests : IAsyncLifetime
     public void The_bounds_of_the_records_are_those_of_the_engine()
     {
         FieldBounds.MaxDelayMs.ShouldBe(EngineLimits.MaxDelayMs);
-        ((long)FieldBounds.MaxPolicyPriority).ShouldBe(Policy.MaxPriority);
         FieldBounds.MaxListLength.ShouldBe(BrokerSession.MaxTransactionParts);
     }
 
@@ -160,7 +159,7 @@ public sealed class OpenApiTests : IAsyncLifetime
         schemas.GetProperty("ProblemResponse").GetProperty("properties").GetProperty("code").GetProperty("enum").EnumerateArray()
             .Select(code => code.GetString()).ShouldBe(Reason.All.Select(reason => reason.Token));
         JsonElement settings = schemas.GetProperty("QueueSettingValues").GetProperty("properties");
-        settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(SettingValues.Names);
+        settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(["type", "stream", .. SettingValues.Names]);
         foreach (QueueSetting setting in Enum.GetValues<QueueSetting>()
             .Where(each => SettingValues.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
         {

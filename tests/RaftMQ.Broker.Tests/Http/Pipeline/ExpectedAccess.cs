@@ -125,6 +125,7 @@ internal static class ExpectedAccess
             POST /v1/queues/{queue}/pause
             POST /v1/queues/{queue}/resume
             DELETE /v1/queues/{queue}
+            DELETE /v1/queues/{queue}/overrides
             PUT /v1/exchanges/{exchange} | {"type": "direct"}
             DELETE /v1/exchanges/{exchange}
             PUT /api/queues/{vhost}/{queue} | {"durable": true}
@@ -185,7 +186,7 @@ internal static class ExpectedAccess
         ($"operator {Admins}", """
             PATCH /v1/cluster/limits | {"maxQueues": 77}
             PUT /v1/cluster/leader | {}
-            PUT /v1/policies/{policy} | {"pattern": "new*", "settings": {}}
+            PUT /v1/policies/{policy} | {"pattern": "^new", "settings": {"maxMessages": 5}}
             DELETE /v1/policies/{policy}
             PUT /api/policies/{vhost}/{policy} | {"pattern": "^new", "definition": {"max-length": 5}}
             DELETE /api/policies/{vhost}/{policy}

@@ -17,7 +17,7 @@ public sealed class ReadOnlyRequestTests
         await service.Put("/v1/queues/jobs");
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
         await service.Put("/v1/exchanges/news", """{"type":"fanout"}""");
-        await service.Put("/v1/policies/limits", """{"pattern":"*","settings":{"maxMessages":9}}""");
+        await service.Put("/v1/policies/limits", """{"pattern":".","settings":{"maxMessages":9}}""");
         await service.Put("/v1/users/shop");
         await service.Put("/v1/queues/events", """{"stream":true}""");
         await service.Put("/v1/queues/events/offsets/audit", """{"offset":0}""");

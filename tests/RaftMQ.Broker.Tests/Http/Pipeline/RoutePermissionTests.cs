@@ -118,7 +118,7 @@ public sealed partial class RoutePermissionTests
         await http.Put("/v1/queues/history/offsets/audit", """{"offset": 0}""");
         await http.Put("/v1/exchanges/events", """{"type": "direct"}""");
         await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
-        await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
+        await http.Put("/v1/policies/short", """{"pattern": "^short", "settings": {"maxMessages": 5}}""");
         await http.Put("/api/operator-policies/%2F/short", """{"pattern": "^short", "definition": {"max-length": 5}}""");
         await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}, {"body": "3"}]}""");
         string parked = $"{(await http.Post("/v1/queues/jobs/receive")).Json.GetProperty("messages")[0].GetProperty("receipt")}";

@@ -32,7 +32,7 @@ public sealed class PurgeAndRedriveTests
     public async Task A_purge_removes_parked_messages_only_on_request()
     {
         await using Service service = await Service.StartAsync();
-        await service.Put(Jobs, """{"maxMessages":0,"overflow":"dead-letter-oldest"}""");
+        await service.Put(Jobs, """{"maxMessages":0,"overflow":"drop-oldest","deadLetterQueue":"missing"}""");
         await PublishAsync(service, Jobs, "a", "b");
 
         (await service.Post(Jobs + "/purge")).Body.ShouldBe("""{"messages":0}""");
@@ -74,7 +74,7 @@ public sealed class PurgeAndRedriveTests
         await using Service service = await Service.StartAsync(SmallSteps);
         await service.Put(Dead);
         await PublishAsync(service, Dead, "x", "y", "z");
-        await service.Put(Jobs, """{"deadLetterQueue":"dead","maxMessages":1,"overflow":"dead-letter-oldest"}""");
+        await service.Put(Jobs, """{"deadLetterQueue":"dead","maxMessages":1,"overflow":"drop-oldest"}""");
         await PublishAsync(service, Jobs, "a", "b", "c", "d");
         await service.Patch(Jobs, """{"maxMessages":null}""");
 

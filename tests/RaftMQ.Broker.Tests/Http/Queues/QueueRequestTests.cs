@@ -17,7 +17,7 @@ public sealed class QueueRequestTests
 
         Reply created = await service.Put(Jobs, """{"maxFailures":3,"overflow":"drop-oldest"}""");
         Reply equal = await service.Put(Jobs, """{"overflow":"drop-oldest","maxFailures":3,"retryFactor":2}""");
-        Reply other = await service.Put(Jobs, """{"maxFailures":3}""");
+        Reply other = await service.Put(Jobs, """{"maxFailures":3,"overflow":"reject"}""");
 
         (created.Status, created.Body).ShouldBe((201, """{"queue":"jobs","created":true}"""));
         (equal.Status, equal.Body).ShouldBe((200, """{"queue":"jobs","created":false}"""));
@@ -59,7 +59,7 @@ public sealed class QueueRequestTests
             + ""","autoDelete":false,"expiresUnusedMs":0,"deduplicationWindowMs":0,"maxMessages":null,"maxBytes":null"""
             + ""","overflow":"reject",""");
         reply.Body.ShouldEndWith(
-            ""","deadLetterQueue":null,"deadLetterExchange":null,"deadLetterRoutingKey":null},"blocked":0}""");
+            ""","deadLetterQueue":null,"deadLetterExchange":null,"deadLetterRoutingKey":null},"type":"classic","blocked":0}""");
         reply.Header(HeaderNames.Index).ShouldBe($"{service.Node.State.Index}", "the index of the state that was read");
     }
 

@@ -28,7 +28,7 @@ public sealed class QueueConditionTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("release", "; a requeue is delayed and counts as a failure only with the setting counted-failures all-returns")]
+    [InlineData("release", "; the outcome release counts no failure, so use fail")]
     [InlineData("fail", "")]
     public async Task Only_returns_that_are_not_counted_get_the_advice_to_count_them(string outcome, string advice)
     {

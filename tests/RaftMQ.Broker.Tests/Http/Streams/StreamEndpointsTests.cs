@@ -78,7 +78,7 @@ public sealed class StreamEndpointsTests
     [InlineData("PATCH queues/events", """{"maxMessages":1,"deadLetterQueue":"jobs"}""", 400, "does not have")]
     [InlineData("PUT queues/events", """{"maxMessages":3}""", 409, "stream")]
     [InlineData("PUT queues/other", """{"stream":true,"overflow":"reject"}""", 400, "overflow")]
-    [InlineData("PUT policies/p", """{"pattern":"*","settings":{"stream":true}}""", 400, "fixed")]
+    [InlineData("PUT policies/p", """{"pattern":".","settings":{"stream":true}}""", 400, "fixed")]
     [InlineData("PATCH queues/jobs", """{"stream":true}""", 400, "fixed")]
     [InlineData("POST queues/jobs/read", null, 409, "setting stream")]
     [InlineData("PUT queues/jobs/offsets/audit", """{"offset":0}""", 409, "setting stream")]

@@ -180,7 +180,7 @@ public sealed class PermissionTests : IAsyncLifetime
     {
         await Admin.Put("/v1/vhosts/hidden");
         await Admin.Put("/v1/queues/q?vhost=hidden");
-        await Admin.Put("/v1/policies/p?vhost=hidden", """{"pattern": "*", "settings": {}}""");
+        await Admin.Put("/v1/policies/p?vhost=hidden", """{"pattern": ".", "settings": {"maxMessages": 5}}""");
 
         (await Admin.Get(path)).Body.ShouldContain("hidden");
         (await Shop.Get(path)).Body.ShouldNotContain("hidden");

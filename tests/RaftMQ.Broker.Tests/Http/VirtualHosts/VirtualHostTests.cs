@@ -13,10 +13,11 @@ public sealed class VirtualHostTests
         await using Service service = await Service.StartAsync();
 
         (await service.Put("/v1/vhosts/a%2Fb")).ShouldRespond(201, """{"vhost":"a/b","created":true}""");
-        (await service.Put("/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"vhost":"a/b","created":false}""");
+        (await service.Put("/v1/vhosts/a%2Fb?defaultQueueType=quorum")).ShouldRespond(200, """{"vhost":"a/b","created":false}""");
         await service.Put("/v1/queues/jobs" + Host);
-        (await service.Get("/v1/vhosts"))
-            .ShouldRespond(200, """{"vhosts":[{"vhost":"/","queues":0},{"vhost":"a/b","queues":1}]}""");
+        (await service.Get("/v1/vhosts")).ShouldRespond(200,
+            """{"vhosts":[{"vhost":"/","queues":0,"defaultQueueType":"classic"},"""
+            + """{"vhost":"a/b","queues":1,"defaultQueueType":"quorum"}]}""");
 
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb?ifEmpty=true")).Reason.ShouldBe("vhost-not-empty");
         (await DeleteAsync(service, "/v1/vhosts/a%2Fb")).ShouldRespond(200, """{"queues":1}""");
@@ -52,7 +53,7 @@ public sealed class VirtualHostTests
         await service.Put("/v1/queues/jobs" + Host);
         await service.Put("/v1/exchanges/news" + Host, """{"type":"fanout"}""");
         (await service.Post("/v1/exchanges/news/bindings" + Host, """{"queue":"jobs"}""")).Status.ShouldBe(201);
-        (await service.Put("/v1/policies/short" + Host, """{"pattern":"*","settings":{"maxMessages":2}}""")).Status.ShouldBe(200);
+        (await service.Put("/v1/policies/short" + Host, """{"pattern":"j","settings":{"maxMessages":2}}""")).Status.ShouldBe(200);
 
         (await service.Post("/v1/exchanges/news/messages" + Host, """{"body":"1"}""")).Status.ShouldBe(200);
         (await service.Post("/v1/transactions" + Host, """{"publish":[{"queue":"jobs","body":"2"}]}""")).Status.ShouldBe(200);

@@ -114,27 +114,31 @@ public sealed partial class ReferencePageTests
     [Fact]
     public void The_table_of_queue_settings_is_generated()
     {
+        QueueType[] types = [QueueType.Classic, QueueType.Quorum];
         ShouldHaveTable(
-            "queues.md", "settings", ["field", "meaning", "default (values)"],
+            "queues.md", "settings", ["field", "meaning", "default: classic / quorum", "preset", "values"],
             SettingTable.Rows.Where(row => SettingValues.Names.Contains(row.Name))
-                .Select(row => new[] { $"`{row.Name}`", row.Help, $"{TextOf(row, QueueSettings.Default)}{ValuesOf(row)}" }));
+                .Select(row => new[]
+                {
+                    $"`{row.Name}`", row.Help,
+                    string.Join(" / ", types.Select(type => TextOf(row, EffectiveSettings.DefaultsOf(type))).Distinct()),
+                    SettingTable.Presets.Names(row.Setting) ? TextOf(row, QueueSettings.Default) : "", ValuesOf(row),
+                }));
 
         static string ValuesOf(SettingRow row) =>
             row.IsFlag ? ""
-            : row.Words.IsEmpty ? $" ({row.Range.Min}–{row.Range.Max}{(row.Range.MayBeNull ? ", null" : "")})"
-            : $" ({string.Join(", ", row.Words.Select(word => $"`{word}`"))})";
+            : row.Words.IsEmpty ? $"{row.Range.Min}–{row.Range.Max}{(row.Range.MayBeNull ? ", null" : "")}"
+            : string.Join(", ", row.Words.Select(word => $"`{word}`"));
     }
 
     [Fact]
     public void The_table_of_queue_arguments_is_generated()
     {
-        QueueType[] types = [QueueType.Classic, QueueType.Quorum];
         ShouldHaveTable(
-            "queues.md", "arguments", ["argument", "setting", "default: classic / quorum", "against a policy, this wins"],
+            "queues.md", "arguments", ["argument", "setting", "against a policy, this wins"],
             SettingTable.Rows.Where(row => !row.Keys.IsEmpty).Select(row => new[]
             {
                 string.Join(", ", row.Keys.Select(key => $"`{key.Argument}`{NotesOf(key)}")), $"`{row.Name}`",
-                string.Join(" / ", types.Select(type => TextOf(row, EffectiveSettings.DefaultsOf(type))).Distinct()),
                 WinnerOf(row),
             }));
 
@@ -144,7 +148,8 @@ public sealed partial class ReferencePageTests
         static string WinnerOf(SettingRow row) =>
             !row.Keys.Any(key => key.Use.HasFlag(KeyUse.PolicyKey)) ? "no policy key" : row.Merge switch
             {
-                SettingMerge.Queue => "argument",
+                SettingMerge.Argument => "argument",
+                SettingMerge.PolicyInQuorumQueue when row.Keys[0].Types == Targets.Quorum => "policy",
                 SettingMerge.PolicyInQuorumQueue => "classic: argument; quorum: policy",
                 _ => "lower",
             };

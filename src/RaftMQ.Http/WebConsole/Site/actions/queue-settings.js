@@ -16,8 +16,7 @@ const LABELS = {
     deadLetterStrategy: 'Dead-letter strategy',
     maxPerGroup: 'Limit per group',
     reject: 'Refuse new messages',
-    'drop-oldest': 'Drop the oldest',
-    'dead-letter-oldest': 'Dead-letter the oldest',
+    'drop-oldest': 'Drop or dead-letter the oldest',
     'reject-and-dead-letter': 'Refuse and dead-letter new messages',
 };
 
@@ -28,9 +27,8 @@ const inputOf = (id, { type, enum: words }) => (
         : type === 'boolean' ? { kind: 'flag', format: value => (value ? 'yes' : 'no') }
             : id.endsWith('Ms') ? { kind: 'number', format: duration, unit: 'ms' }
                 : { kind: 'number', format: id.endsWith('Bytes') ? bytes : number });
-const row = id =>
-    ({ id, label: labelOf(id), usual: SCHEMA[id].default, hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
-const name = (id, label, hint) => ({ id, label, usual: null, hint });
+const row = id => ({ ...SCHEMA[id], id, label: labelOf(id), hint: SCHEMA[id].description, ...inputOf(id, SCHEMA[id]) });
+const name = (id, label, hint) => ({ id, label, hint, nullable: true, defaults: { classic: null, quorum: null } });
 
 const COMMON = [
     row('maxFailures'),
@@ -39,8 +37,8 @@ const COMMON = [
     row('overflow'),
 ];
 
-/** `usual` is the default. The first four are always shown. */
-export const SETTINGS = [
+/** The first four are always shown. */
+const SETTINGS = [
     ...COMMON,
     ...Object.keys(SCHEMA).filter(id => !COMMON.some(setting => setting.id === id)).map(row),
     name('deadLetterExchange', 'Dead-letter exchange', 'Instead of a dead-letter queue.'),
@@ -50,33 +48,35 @@ export const SETTINGS = [
 const DEAD_LETTERS = ['deadLetterQueue', 'deadLetterExchange', 'deadLetterRoutingKey'];
 
 const RETENTION = ['timeToLiveMs', 'maxBytes', 'maxMessages'];
-const OF_STREAMS = [...new Set([...RETENTION, ...Object.keys(SCHEMA).filter(id => 'streamDefault' in SCHEMA[id])])]
-    .map(id => ({ ...row(id), usual: SCHEMA[id].streamDefault }));
 
-/** The settings that can be changed. A stream has only a few, and `stream` itself is fixed. */
-export const settingsOf = ({ stream }) => (stream ? OF_STREAMS : SETTINGS.filter(({ id }) => id !== 'stream'));
+/** The settings that a queue type has. `usual` is the value in a new queue. */
+export const settingsOf = type => [...new Set([...(type === 'stream' ? RETENTION : []), ...SETTINGS.map(({ id }) => id)])]
+    .map(id => SETTINGS.find(setting => setting.id === id))
+    .filter(({ defaults }) => type in defaults)
+    .map(setting => ({ ...setting, usual: setting.defaults[type] }));
 
-export const streamField = { ...row('stream'), isWide: true };
+export const typeField = {
+    id: 'type', label: 'Type', isWide: true, hint: 'It never changes. In a stream, messages stay after they are read.',
+    options: { '': 'Default of the virtual host', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
+};
+
+/** What an empty input means. `settings` is missing for a new queue. */
+const emptyValue = ({ nullable, usual }, settings) => (settings && nullable ? null : usual);
 
 /** The inputs, filled with the current settings. */
-export const settingFields = current => settingsOf(current).map((setting, index) => ({
+export const settingFields = ({ type, settings }) => settingsOf(type || 'classic').map((setting, index) => ({
     ...setting,
     label: setting.unit ? `${setting.label} (${setting.unit})` : setting.label,
-    value: current[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
-    placeholder: String(setting.usual ?? 'none'),
+    value: settings?.[setting.id] ?? (setting.kind === 'flag' || setting.options ? setting.usual : undefined),
+    placeholder: String(emptyValue(setting, settings) ?? 'none'),
     isAdvanced: index >= 4,
 }));
 
-/** The settings that differ from the current ones. An empty input means the default. */
-export function changedSettings(values, current) {
-    const changed = Object.fromEntries(settingsOf(current)
-        .map(({ id, usual }) => [id, values[id] ?? usual, id in current ? current[id] : usual])
+/** The settings that differ from the current ones. */
+export function changedSettings(values, { type, settings }) {
+    const changed = Object.fromEntries(settingsOf(type || 'classic')
+        .map(each => [each.id, values[each.id] ?? emptyValue(each, settings), settings ? settings[each.id] : each.usual])
         .filter(([, wanted, old]) => wanted !== old));
-
-    // Without this, a new limit would make a queue of AMQP refuse messages, although the dialog shows that it drops them.
-    if (('maxMessages' in changed || 'maxBytes' in changed) && values.overflow && values.overflow !== 'reject') {
-        changed.overflow = values.overflow;
-    }
 
     // These are one setting: the node clears those that a request omits.
     if (DEAD_LETTERS.some(id => id in changed)) {
@@ -91,19 +91,20 @@ export function changedSettings(values, current) {
 }
 
 /** What these changes of the settings can destroy, or an empty text. */
-export function lossOfChange(old, changes) {
+export function lossOfChange({ type, settings: old }, changes) {
     const next = { ...old, ...changes };
     const isLower = id => (next[id] ?? Infinity) < (old[id] ?? Infinity);
     const drops = id => next.overflow === 'drop-oldest' && next[id] != null && (isLower(id) || old.overflow !== next.overflow);
     const hasTarget = settings => Boolean(settings.deadLetterQueue || settings.deadLetterExchange != null);
     const keepsExpired = hasTarget(DEAD_LETTERS.some(id => id in changes) ? changes : old);
+    const fate = keepsExpired ? 'become dead letters' : 'be lost';
     const expires = next.timeToLiveMs != null && (isLower('timeToLiveMs') || (hasTarget(old) && !keepsExpired));
     const isUnusedSooner = next.expiresUnusedMs > 0 && (old.expiresUnusedMs === 0 || isLower('expiresUnusedMs'));
     return [
-        expires && `Messages that wait longer than ${duration(next.timeToLiveMs)} will `
-            + `${keepsExpired ? 'become dead letters' : 'be lost'}, also those that are waiting now.`,
-        drops('maxMessages') && `The oldest messages will be lost while more than ${number(next.maxMessages)} are waiting.`,
-        drops('maxBytes') && `The oldest messages will be lost while more than ${bytes(next.maxBytes)} are waiting.`,
+        expires && `Messages that wait longer than ${duration(next.timeToLiveMs)} will ${fate}`
+            + `${type === 'stream' ? ', also those that are stored now' : ', if they arrive from now on'}.`,
+        drops('maxMessages') && `The oldest messages will ${fate} while more than ${number(next.maxMessages)} are waiting.`,
+        drops('maxBytes') && `The oldest messages will ${fate} while more than ${bytes(next.maxBytes)} are waiting.`,
         isUnusedSooner && `The queue and its messages will be lost if it is unused for ${duration(next.expiresUnusedMs)}.`,
         changes.autoDelete && 'The queue and its messages will be lost when its last consumer has gone.',
     ].filter(Boolean).join(' ');

@@ -2,19 +2,18 @@ import { inHost, path } from '../lib/api.js';
 import { hostOption, raftmq } from '../lib/command.js';
 import { count } from '../lib/format.js';
 import { link } from '../lib/route.js';
-import { changedSettings, lossOfChange, settingFields, streamField } from './queue-settings.js';
+import { changedSettings, lossOfChange, settingFields, typeField } from './queue-settings.js';
 
 const COUNTING = 'Counting the messages…';
 
 const messagesOf = ({ ready, held, delayed, blocked, parked }) => ready + held + delayed + blocked + parked;
-const newSettings = ({ stream, ...values }) => ({ ...(stream && { stream }), ...changedSettings(values, { stream }) });
+const newSettings = ({ type, ...values }) => ({ type, ...changedSettings(values, { type }) });
 const queueCommand = (verb, name, options) => raftmq(`queue ${verb}`, [name], { ...options, ...hostOption() });
 
 export const createQueue = () => ({
     title: 'Create a queue',
     verb: 'Create',
-    fields: ({ stream }) =>
-        [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, streamField, ...settingFields({ stream })],
+    fields: ({ type }) => [{ id: 'name', label: 'Name', isRequired: true, isWide: true }, typeField, ...settingFields({ type })],
     takesKey: true,
     request: ({ name = 'NAME', ...values }) =>
         ({ method: 'PUT', path: inHost(path`/v1/queues/${name}`), body: newSettings(values) }),
@@ -25,17 +24,28 @@ export const createQueue = () => ({
     },
 });
 
-export const changeQueue = ({ queue, settings }) => ({
+export const changeQueue = ({ queue, ...current }) => ({
     title: `Change ${queue}`,
     verb: 'Save',
-    text: 'An empty field means its grey value. An application that declares the queue must then declare the new values.',
+    text: 'Each change is an override, so applications can declare the queue as before. Empty fields use the grey value.',
     reads: inHost(path`/v1/queues/${queue}`),
-    loss: (values, now) => lossOfChange(now?.settings ?? settings, changedSettings(values, settings)),
+    loss: (values, now) => lossOfChange(now ?? current, changedSettings(values, current)),
     name: queue,
-    fields: settingFields(settings),
+    fields: settingFields(current),
     takesKey: true,
-    request: values => ({ method: 'PATCH', path: inHost(path`/v1/queues/${queue}`), body: changedSettings(values, settings) }),
-    command: values => queueCommand('set', queue, changedSettings(values, settings)),
+    request: values => ({ method: 'PATCH', path: inHost(path`/v1/queues/${queue}`), body: changedSettings(values, current) }),
+    command: values => queueCommand('set', queue, changedSettings(values, current)),
+    done: ({ capped }) =>
+        (capped ? `Stored, but an operator policy keeps ${Object.keys(capped).join(', ')} lower.` : `Changed ${queue}.`),
+});
+
+export const removeOverride = (queue, { id, label }) => ({
+    title: `Remove the override of "${label}"`,
+    verb: 'Remove',
+    loss: 'The declaration or the policy decides this setting again. A lower limit can remove waiting messages.',
+    takesKey: true,
+    request: () => ({ method: 'DELETE', path: inHost(path`/v1/queues/${queue}/overrides`, { settings: id }) }),
+    command: () => raftmq('queue unset', [queue, id.replace(/[A-Z]/g, '-$&').toLowerCase()], hostOption()),
     done: () => `Changed ${queue}.`,
 });
 

@@ -10,8 +10,8 @@ import { Badge } from './parts.js';
 
 const button = (label, action) => html`<${ActionButton} action=${action}>${label}<//>`;
 
-// A change of the queue does not help against a policy.
-const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'policy')
+// A change of the queue does not help against an operator policy.
+const change = (label, ...settings) => queue => (settings.some(id => queue.diagnosis.origins[id] === 'operator-policy')
     ? html`<a href=${link('policies')}>Open the policies</a>` : button(label, () => changeQueue(queue)));
 
 const openConnection = ({ diagnosis: { session } }) =>

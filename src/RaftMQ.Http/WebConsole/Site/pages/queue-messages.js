@@ -24,7 +24,7 @@ const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are r
 
 const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 'delayed' && failures > 0);
 
-function MessageList({ name, messages, settings = {} }) {
+function MessageList({ name, messages, isStream }) {
     const button = (label, action, message, kind = '') => html`
         <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
     return html`
@@ -34,8 +34,8 @@ function MessageList({ name, messages, settings = {} }) {
                     <${Message} message=${message}>
                         ${button('Download', downloadMessage, message)}
                         ${mayBeRedriven(message) && button('Redrive', redriveMessage, message)}
-                        ${!settings.stream && button('Move', moveMessage, message)}
-                        ${!settings.stream && button('Delete', deleteMessage, message, 'risky')}
+                        ${!isStream && button('Move', moveMessage, message)}
+                        ${!isStream && button('Delete', deleteMessage, message, 'risky')}
                     <//>
                 </li>`)}
         </ol>`;
@@ -71,7 +71,7 @@ export function BlockingMessages({ name }) {
 /** The oldest messages of a queue in one state. The route only reads. */
 export function QueueMessages({ queue }) {
     const { parameters } = useStore(route);
-    const states = queue.settings.stream ? [STORED] : STATES;
+    const states = queue.type === 'stream' ? [STORED] : STATES;
     const state = states.find(({ id }) => id === parameters.state) ?? states[0];
     const limit = parameters.more ? MANY : FEW;
     const { search } = parameters;
@@ -80,7 +80,7 @@ export function QueueMessages({ queue }) {
     const resource = useResource(request.path, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
     const searched = resource.data?.searched;
     const hint = searched == null ? 'Looking changes nothing.' : `Searched the first ${count(searched, 'message')}.`;
-    const hasDeadLetters = state.id === 'ready' && !queue.settings.stream && !resource.isPrevious
+    const hasDeadLetters = state.id === 'ready' && queue.type !== 'stream' && !resource.isPrevious
         && resource.data?.messages.some(message => message.deaths);
     const buttons = html`
         <${MessageSearch} search=${search} />
@@ -99,7 +99,7 @@ export function QueueMessages({ queue }) {
             <${Loaded} resource=${resource}>
                 ${({ messages }) => (messages.length === 0
                     ? html`<${Empty}>No message ${search ? `has "${search}"` : `is ${state.title.toLowerCase()}`}.<//>`
-                    : html`<${MessageList} name=${queue.queue} messages=${messages} settings=${queue.settings} />`)}
+                    : html`<${MessageList} name=${queue.queue} messages=${messages} isStream=${queue.type === 'stream'} />`)}
             <//>
             <div class="card-end">
                 ${queue[state.id] > FEW && html`

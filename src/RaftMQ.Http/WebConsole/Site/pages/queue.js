@@ -1,7 +1,7 @@
 import { bind } from '../actions/exchanges.js';
 import { publishToQueue, receiveOne } from '../actions/messages.js';
 import { settingsOf } from '../actions/queue-settings.js';
-import { changeQueue, deleteQueue, pauseQueue, purgeQueue } from '../actions/queues.js';
+import { changeQueue, deleteQueue, pauseQueue, purgeQueue, removeOverride } from '../actions/queues.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
 import { Diagnosis } from '../components/diagnosis.js';
@@ -33,8 +33,8 @@ export function QueuePage() {
         <${Heading} title=${name}>
             ${resource.data && html`
                 <${ActionButton} kind="primary" action=${() => publishToQueue(name)}>Publish<//>
-                ${!resource.data.settings.stream && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
-                ${!resource.data.settings.stream && !resource.data.paused && html`
+                ${resource.data.type !== 'stream' && html`<${ActionButton} action=${() => receiveOne(name)}>Receive one<//>`}
+                ${resource.data.type !== 'stream' && !resource.data.paused && html`
                     <${ActionButton} action=${() => pauseQueue(name)}>Pause deliveries<//>`}
                 <${ActionButton} kind="risky" action=${() => purgeQueue(name)}>Purge<//>
                 <${ActionButton} kind="risky" action=${() => deleteQueue(name)}>Delete<//>`}
@@ -45,7 +45,7 @@ export function QueuePage() {
             ${queue => html`
                 <${Traffic} points=${queueHistory} />
                 ${queue.blocked > 0 && html`<${BlockingMessages} name=${name} />`}
-                ${queue.settings.stream && html`<${Stream} ...${queue} />`}
+                ${queue.type === 'stream' && html`<${Stream} ...${queue} />`}
                 <div class="pair"><${Consumers} name=${name} /><${QueueBindings} name=${name} /></div>
                 <${QueueMessages} queue=${queue} />
                 <div class="pair"><${Settings} queue=${queue} /><${Totals} queue=${queue} /></div>`}
@@ -110,19 +110,24 @@ function QueueBindings({ name }) {
 
 function Settings({ queue }) {
     const { origins } = queue.diagnosis;
-    const shown = settingsOf(queue.settings)
-        .filter(({ id, usual }, index) => index < 4 || id in origins || queue.settings[id] !== usual);
+    const shown = settingsOf(queue.type).filter(({ id }, index) => index < 4 || id in origins);
+    const isOverridden = id => id in (queue.overrides ?? {}) && id in origins;
     const settingText = ({ id, format = String }, value = queue.settings[id]) =>
         (value == null ? 'none' : id === 'deadLetterQueue' ? html`<${QueueLink} name=${value} />` : format(value));
     const factOf = setting => [
         setting.label,
-        html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>`,
+        html`${settingText(setting)} <${Badge} tone=${origins[setting.id] && 'accent'}>${origins[setting.id] ?? 'default'}<//>
+            ${isOverridden(setting.id) && html`
+                <${ActionButton} kind="quiet" of=${setting.label}
+                    action=${() => removeOverride(queue.queue, setting)}>Unset<//>`}`,
     ];
-    const policy = queue.policy && html`<a href=${link('policies')}>${queue.policy}</a>`;
+    const policy = name => name && html`<a href=${link('policies')}>${name}</a>`;
+    const policies = [['Policy', policy(queue.policy)], ['Operator policy', policy(queue.operatorPolicy)]]
+        .slice(0, queue.operatorPolicy ? 2 : 1);
     return html`
-        <${Card} title="Settings" hint="Queues from AMQP have RabbitMQ's defaults. The dialog explains each setting."
+        <${Card} title="Settings" hint="Each value names its origin. The dialog explains each setting."
             buttons=${html`<${ActionButton} action=${() => changeQueue(queue)}>Change settings<//>`}>
-            <${Facts} facts=${[...shown.map(factOf), ['Policy', policy]]} />
+            <${Facts} facts=${[['Type', queue.type], ...shown.map(factOf), ...policies]} />
         <//>`;
 }
 

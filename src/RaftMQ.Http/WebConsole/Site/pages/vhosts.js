@@ -15,16 +15,23 @@ const COLUMNS = [
         title: 'Queues',
         cell: ({ vhost, queues }) => html`<a href=${link('queues', '', { vhost })}>${count(queues, 'queue')}</a>`,
     },
+    { title: 'Default queue type', cell: ({ defaultQueueType }) => defaultQueueType },
 ];
 
 const create = () => ({
     title: 'Create a virtual host',
     verb: 'Create',
     text: 'Only administrators can use it at once. Permit other users on the page Users.',
-    fields: [{ id: 'name', label: 'Name', isRequired: true, isWide: true }],
+    fields: [
+        { id: 'name', label: 'Name', isRequired: true, isWide: true },
+        {
+            id: 'defaultQueueType', label: 'Default queue type',
+            options: { '': 'As configured', classic: 'Classic', quorum: 'Quorum', stream: 'Stream' },
+        },
+    ],
     takesKey: true,
-    request: ({ name = 'NAME' }) => ({ method: 'PUT', path: path`/v1/vhosts/${name}` }),
-    command: ({ name = 'NAME' }) => raftmq('vhost create', [name]),
+    request: ({ name = 'NAME', ...options }) => ({ method: 'PUT', path: path`/v1/vhosts/${name}` + queryOf(options) }),
+    command: ({ name = 'NAME', ...options }) => raftmq('vhost create', [name], options),
     done: ({ vhost, created }) => (created ? `Created ${vhost}.` : `${vhost} exists already.`),
 });
 

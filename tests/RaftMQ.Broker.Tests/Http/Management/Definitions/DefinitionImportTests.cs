@@ -327,7 +327,9 @@ public sealed class DefinitionImportTests : IAsyncLifetime
         await second.Post(Path, export.Body);
 
         $"{export.Json.GetProperty("queues")[0].GetProperty("arguments")}"
-            .ShouldBe("""{"x-max-priority":5,"x-queue-type":"classic"}""");
+            .ShouldBe("""{"x-queue-type":"classic"}""");
+        $"{export.Json.GetProperty("queues")[0].GetProperty("raftmq_overrides")}"
+            .ShouldBe("""{"maxFailures":4,"maxPriority":5}""");
         export.Json.GetProperty("policies").EnumerateArray().Select(policy => $"{policy.GetProperty("definition")}")
             .ShouldBe(["""{"max-length":2}"""]);
         export.Json.GetProperty("parameters").GetArrayLength().ShouldBe(0);

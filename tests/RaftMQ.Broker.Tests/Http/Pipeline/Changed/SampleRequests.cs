@@ -45,7 +45,7 @@ internal static partial class SampleRequests
         ("/bindings", ["""{"queue":"jobs","routingKey":"a.#"}""", """{"toExchange":"amq.fanout","headers":{"n":1}}"""]),
         ("queue}$", [Settings]),
         ("exchange}$", ["""{"type":"topic","alternateExchange":"amq.fanout","internal":false}"""]),
-        ("policy}$", [$$"""{"pattern":"j*","priority":1,"settings":{{Settings}} }"""]),
+        ("policy}$", [$$"""{"pattern":"^j","priority":1,"settings":{{Settings}} }"""]),
         ("/limits", ["""{"maxQueues":50,"maxMessageBytes":2000,"maxMessages":100,"idempotencyKeyWindowMs":60000}"""]),
         ("/leader", ["""{"node":2}"""]),
         ("/members", ["""{"client":"10.0.0.4:8080","peer":"[fd00::4]:7001"}"""]),

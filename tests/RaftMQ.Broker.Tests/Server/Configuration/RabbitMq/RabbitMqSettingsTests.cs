@@ -60,11 +60,13 @@ public sealed class RabbitMqSettingsTests : IDisposable
         management.tcp.port = 15673
         loopback_users.guest = true
         max_message_size = 1024
+        default_queue_type = quorum
         auth_backends.1 = internal
         """)]
     [InlineData("""
         [{rabbit, [{default_user, <<"shop">>}, {default_pass, <<"a#b">>}, {default_vhost, <<"v">>},
-          {default_user_tags, [monitoring]}, {default_permissions, [<<"^a">>, <<".*">>, <<".*">>]},
+          {default_user_tags, [monitoring]}, {default_queue_type, rabbit_quorum_queue},
+          {default_permissions, [<<"^a">>, <<".*">>, <<".*">>]},
           {tcp_listeners, [{"0.0.0.0", 5673}]}, {loopback_users, [<<"guest">>]}, {max_message_size, 1024}]},
          {rabbitmq_management, [{listener, [{port, 15673}, {ssl, false}]}]}].
         """)]
@@ -79,6 +81,7 @@ public sealed class RabbitMqSettingsTests : IDisposable
             new FirstUser("shop", "a#b", "default_user") { Tags = "monitoring", Patterns = ("^a", ".*", ".*") });
         node.Access.FirstVirtualHost.ShouldBe("v");
         node.Access.LoopbackUsers.ShouldBe(["guest"]);
+        node.Access.DefaultQueueType.ShouldBe(Queues.QueueType.Quorum);
         node.Listeners[ListenerKind.Amqp].ShouldBe(new HostPort("0.0.0.0", 5673));
         node.Listeners[ListenerKind.Management].ShouldBe(new HostPort("::", 15673));
         node.Node.Replica.Limits.MaxMessageBytes.ShouldBe(1024);

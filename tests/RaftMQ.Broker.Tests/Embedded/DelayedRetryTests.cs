@@ -1,0 +1,70 @@
+using System.Text;
+using RabbitMQ.Client;
+
+namespace RaftMQ.Embedded.Tests;
+
+/// <summary>The delayed retry of RabbitMQ 4.3, with the stock client.</summary>
+public sealed class DelayedRetryTests
+{
+    private const int Messages = 30;
+
+    /// <summary>Of three messages in a row, one is rejected, one is nacked, and one is unacked when the leader dies.</summary>
+    [Theory]
+    [InlineData("disabled", "")]
+    [InlineData("all", "reject nack unacked")]
+    [InlineData("failed", "reject unacked")]
+    [InlineData("returned", "nack")]
+    public async Task No_message_comes_early_and_none_is_lost_when_the_leader_is_killed(string type, string delayed)
+    {
+        string[] bodies =
+            [.. Enumerable.Range(0, Messages).Select(i => $"{((string[])["reject", "nack", "unacked"])[i % 3]} {i}")];
+        ILookup<bool, string> waits = bodies.ToLookup(body => delayed.Split(' ').Contains(body.Split(' ')[0]));
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync(new() { Nodes = 3 });
+        EmbeddedNode leader = broker.Leader;
+        await using IConnection doomed = await Clients.ConnectAsync(leader.AmqpUri);
+        IChannel channel = await doomed.ConfirmingChannelAsync();
+        await channel.DeclareAsync(
+            "jobs", new() { ["x-queue-type"] = "quorum", ["x-delayed-retry-type"] = type, ["x-delayed-retry-min"] = 3_600_000 });
+        await Task.WhenAll(bodies.Select(body => channel.PublishAsync("jobs", body).AsTask()));
+        foreach (BasicGetResult message in await GetAllAsync(channel))
+        {
+            await (TextOf(message).Split(' ')[0] switch
+            {
+                "reject" => channel.BasicRejectAsync(message.DeliveryTag, requeue: true),
+                "nack" => channel.BasicNackAsync(message.DeliveryTag, multiple: false, requeue: true),
+                _ => ValueTask.CompletedTask,
+            });
+        }
+
+        await channel.MessageCountAsync("jobs");
+        await leader.KillAsync();
+        await leader.RestartAsync();
+
+        await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
+        channel = await connection.CreateChannelAsync();
+        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(55));
+        (await GetAllAsync(channel, autoAck: true)).Select(TextOf).ShouldBe(waits[false], ignoreOrder: true);
+        await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(6));
+        List<BasicGetResult> late = await GetAllAsync(channel, autoAck: true);
+        late.Select(TextOf).ShouldBe(waits[true], ignoreOrder: true);
+        foreach (BasicGetResult message in late)
+        {
+            IDictionary<string, object?> headers = message.BasicProperties.Headers!;
+            headers["x-acquired-count"].ShouldBe(1L);
+            headers.ContainsKey("x-delivery-count").ShouldBe(TextOf(message)[0] != 'n', "a nack is no failure");
+        }
+    }
+
+    private static string TextOf(BasicGetResult message) => Encoding.UTF8.GetString(message.Body.Span);
+
+    private static async Task<List<BasicGetResult>> GetAllAsync(IChannel channel, bool autoAck = false)
+    {
+        List<BasicGetResult> messages = [];
+        while (messages.Count <= Messages && await channel.BasicGetAsync("jobs", autoAck) is { } message)
+        {
+            messages.Add(message);
+        }
+
+        return messages;
+    }
+}

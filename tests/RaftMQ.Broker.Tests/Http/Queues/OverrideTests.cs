@@ -1,0 +1,150 @@
+using System.Text.Json;
+using RaftMQ.Broker;
+using RaftMQ.Broker.Security;
+using RaftMQ.Queues;
+using RaftMQ.Testing.Http;
+
+namespace RaftMQ.Http.Tests.Queues;
+
+/// <summary>The layers of a queue's settings, as the users of both HTTP APIs see them.</summary>
+public sealed class OverrideTests
+{
+    private const string Jobs = "/v1/queues/jobs";
+    private const string Declared = "/api/queues/%2F/jobs";
+    private const string Declaration = """{"durable":true,"arguments":{"x-max-length":2,"x-message-ttl":9000}}""";
+
+    [Fact]
+    public async Task An_override_changes_one_setting_and_not_the_declaration_until_it_is_removed()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Declared, Declaration);
+
+        await service.Patch(Jobs, """{"maxMessages":3,"timeToLiveMs":null}""");
+        await PublishAsync(service, "a", "b", "c", "d");
+
+        (await service.Put(Declared, Declaration)).Status.ShouldBe(204);
+        (await service.Get(Declared)).Json.GetProperty("arguments").GetProperty("x-max-length").GetInt32().ShouldBe(2);
+        (await service.Delete(Jobs + "/overrides?settings=timeToLiveMs")).Status.ShouldBe(200);
+        JsonElement queue = (await service.Get(Jobs)).Json;
+        $"{queue.GetProperty("overrides")} {queue.GetProperty("settings").GetProperty("timeToLiveMs")}"
+            .ShouldBe("""{"maxMessages":3} 9000""");
+        queue.GetProperty("ready").GetInt32().ShouldBe(3, "the queue still drops its head");
+
+        (await service.Delete(Jobs + "/overrides")).Status.ShouldBe(200);
+        (await service.Get(Jobs)).Json.TryGetProperty("overrides", out _).ShouldBeFalse();
+        (await service.BodiesOf(Jobs)).ShouldBe(["c", "d"]);
+        (await service.Delete(Jobs + "/overrides?settings=maxLength")).ShouldBeProblem(Reason.BadValue, "maxMessages");
+    }
+
+    [Fact]
+    public async Task Each_value_names_its_layer_and_a_capped_override_is_reported()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Declared, Declaration);
+        await service.Put("/v1/policies/p", """{"pattern":"^j","settings":{"maxFailures":7,"retryDelayMs":5}}""");
+        await service.Put("/api/operator-policies/%2F/cap", """{"pattern":"^j","definition":{"max-length-bytes":100}}""");
+
+        Reply changed = await service.Patch(Jobs, """{"maxFailures":9,"maxBytes":500}""");
+
+        changed.ShouldRespond(200, """{"queue":"jobs","capped":{"maxBytes":100}}""");
+        (await service.Get(Jobs + "?diagnose=true")).Json.GetProperty("diagnosis").GetProperty("origins").EnumerateObject()
+            .Select(origin => $"{origin.Name} {origin.Value}").ShouldBe(
+            [
+                "maxFailures override", "retryDelayMs policy", "timeToLiveMs argument", "maxMessages argument",
+                "maxBytes operator-policy",
+            ]);
+    }
+
+    [Fact]
+    public async Task Presets_and_overrides_travel_in_definitions()
+    {
+        await using Service first = await Service.StartAsync();
+        await using Service second = await Service.StartAsync();
+        await first.Put(Declared, Declaration);
+        await first.Patch(Jobs, """{"maxMessages":null,"deadLetterQueue":"own"}""");
+        await first.Put("/v1/queues/own", """{"type":"quorum","maxFailures":3}""");
+
+        (await second.Post("/api/definitions", (await first.Get("/api/definitions")).Body)).Status.ShouldBe(204);
+
+        foreach (string queue in (string[])[Jobs, "/v1/queues/own"])
+        {
+            (await second.Get(queue)).Body.ShouldBe((await first.Get(queue)).Body);
+        }
+
+        (await second.Put(Declared, Declaration)).Status.ShouldBe(204);
+    }
+
+    [Theory]
+    [InlineData(QueueType.Quorum, "", "quorum", "quorum")]
+    [InlineData(QueueType.Quorum, "?defaultQueueType=classic", "classic", "classic")]
+    [InlineData(QueueType.Classic, "?defaultQueueType=stream", "stream", "classic")]
+    public async Task A_new_queue_has_the_default_type_but_a_topic_is_never_a_stream(
+        QueueType ofNode, string ofHost, string ofQueue, string ofTopic)
+    {
+        await using Service service = await Service.StartAsync(access: new AccessOptions { DefaultQueueType = ofNode });
+        (await service.Put("/v1/vhosts/%2F" + ofHost)).Status.ShouldBe(200);
+
+        await service.Put(Jobs);
+        await service.Put("/api/queues/%2F/declared", """{"durable":true}""");
+        await service.PutTopic("""{"topic":"topic"}""");
+
+        (await service.Get("/v1/queues")).Json.GetProperty("queues").EnumerateArray()
+            .Select(queue => $"{queue.GetProperty("queue")} {queue.GetProperty("type")}")
+            .ShouldBe([$"declared {ofQueue}", $"jobs {ofQueue}", $"topic {ofTopic}"], ignoreOrder: true);
+        (await service.Put(Jobs, $$"""{"type":"{{(ofQueue == "classic" ? "quorum" : "classic")}}"}"""))
+            .ShouldBeProblem(Reason.SettingsDiffer, $"has the type {ofQueue}");
+    }
+
+    [Theory]
+    [InlineData("classic", """{"groupByRoutingKey":true}""", "needs maxPerGroup")]
+    [InlineData("classic", """{"overflow":"reject-and-dead-letter"}""", "needs a dead-letter")]
+    [InlineData("classic", """{"retryDelayMs":0,"delayedReturns":"all"}""", "needs a retry delay")]
+    [InlineData("quorum", """{"maxPriority":5}""", "32 priorities")]
+    [InlineData("stream", """{"maxFailures":5}""", "a stream does not have")]
+    public async Task A_setting_that_cannot_act_is_refused(string type, string settings, string reason)
+    {
+        await using Service service = await Service.StartAsync();
+
+        (await service.Put(Jobs, $$"""{"type":"{{type}}",{{settings[1..]}}""")).ShouldBeProblem(Reason.BadValue, reason);
+        (await service.Put(Jobs, $$"""{"type":"{{type}}"}""")).Status.ShouldBe(201);
+        (await service.Patch(Jobs, settings)).ShouldBeProblem(Reason.BadValue, reason);
+    }
+
+    [Theory]
+    [InlineData("delayMs")]
+    [InlineData("priority")]
+    [InlineData("timeToLiveMs")]
+    public async Task A_message_for_a_stream_is_refused_with_an_option_that_cannot_act(string option)
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put(Jobs, """{"type":"stream"}""");
+
+        Reply refused = await service.Post(Jobs + "/messages", $$"""{"body":"m","{{option}}":5}""");
+
+        refused.ShouldBeProblem(Reason.BadValue, "no delay, priority or time to live");
+        (await service.Get(Jobs)).Json.GetProperty("published").GetInt32().ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task The_diagnosis_names_what_the_management_API_has_accepted_without_effect()
+    {
+        await using Service service = await Service.StartAsync();
+        await service.Put("/api/queues/%2F/log", """{"durable":true,"arguments":{"x-queue-type":"stream"}}""");
+        await service.Post(
+            "/api/exchanges/%2F/amq.default/publish", """{"properties":{"priority":3},"routing_key":"log","payload":"m"}""");
+
+        Reply declared = await service.Put(Declared, """{"arguments":{"x-group-by-routing-key":true}}""");
+
+        declared.Header("RaftMQ-Warning").ShouldNotBeNull().ShouldContain("groupByRoutingKey (it needs maxPerGroup)");
+        (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain("it needs maxPerGroup");
+        (await service.Get("/v1/queues/log?diagnose=true")).Body.ShouldContain("the delay, priority or time to live");
+    }
+
+    private static async Task PublishAsync(Service service, params string[] bodies)
+    {
+        foreach (string body in bodies)
+        {
+            (await service.Post(Jobs + "/messages", $$"""{"body":"{{body}}"}""")).Status.ShouldBe(200);
+        }
+    }
+}
