@@ -56,3 +56,26 @@ jobs:
           rabbitmq-server=4.2
       - run: scripts/conformance "$RUNNER_TEMP/rabbitmq" run --programs 5000
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --streams
+
+  differential-4-3:
+    name: differential, quorum queues of RabbitMQ 4.3
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    services:
+      rabbitmq:
+        image: rabbitmq:4.3-management
+        env:
+          RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: -rabbit collect_statistics_interval 1000 quorum_tick_interval 1000
+        ports:
+          - 127.0.0.1:5672:5672
+          - 127.0.0.1:15672:15672
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - name: Wait for RabbitMQ
+        run: >-
+          curl --silent --show-error --fail --retry 60 --retry-delay 2 --retry-all-errors --user guest:guest
+          http://127.0.0.1:15672/api/health/checks/port-listener/5672
+      - run: scripts/conformance 127.0.0.1:5672:15672 run --retries

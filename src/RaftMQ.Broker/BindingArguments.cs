@@ -1,3 +1,4 @@
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -8,6 +9,11 @@ public static class BindingArguments
 {
     /// <summary>The error text for a binding with an invalid <c>x-match</c>.</summary>
     public const string InvalidMatch = "invalid x-match; use all, any, all-with-x or any-with-x";
+
+    /// <summary>The problem of a binding whose routing key is no <see cref="HashWeight"/>.</summary>
+    public static Problem InvalidWeight => Problem.Of(
+        Reason.BadValue, "the routing key of a binding of a consistent-hash exchange is its weight",
+        $"use a whole number from 1 to {HashWeight.Max}");
 
     /// <summary>
     /// Sorts the arguments by name, so that equal bindings have equal bytes. The engine compares the bytes, but clients may write

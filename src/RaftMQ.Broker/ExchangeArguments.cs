@@ -11,20 +11,22 @@ public static class ExchangeArguments
 
     private const string Delayed = "x-delayed-message";
 
+    /// <summary>What to use instead of an unknown type.</summary>
+    public static string TypeAdvice => $"use one of {string.Join(", ", Types)}";
+
+    /// <summary>The names of all types that can be declared.</summary>
+    public static IEnumerable<string> Types => Enum.GetValues<ExchangeType>().Select(NameOf).Append(Delayed).Order();
+
     /// <summary>Reads a type and arguments. Unknown arguments are stored and have no effect, as in RabbitMQ.</summary>
     /// <exception cref="ProblemException">The type is not known, or an argument is not allowed.</exception>
     public static ExchangeSettings Read(string type, FieldTable arguments)
     {
         // Every exchange type can obey the header x-delay. So a delayed-message exchange is an ordinary exchange with a flag.
         string routing = type == Delayed ? QueueArguments.Find(arguments, "x-delayed-type")?.ToObject() as string ?? "" : type;
-        var settings = new ExchangeSettings(routing switch
-        {
-            "direct" => ExchangeType.Direct,
-            "fanout" => ExchangeType.Fanout,
-            "topic" => ExchangeType.Topic,
-            "headers" => ExchangeType.Headers,
-            _ => throw QueueArguments.Refused($"unknown exchange type '{routing}'", "use direct, fanout, topic or headers"),
-        });
+        var settings = new ExchangeSettings(
+            Enum.GetValues<ExchangeType>().Cast<ExchangeType?>().FirstOrDefault(each => NameOf(each!.Value) == routing)
+                ?? throw QueueArguments.Refused($"unknown exchange type '{routing}'", TypeAdvice));
+        RequireHashKey(settings.Type == ExchangeType.ConsistentHash ? arguments : default);
         QueueArguments.RequireSize(arguments, ExchangeSettings.MaxArgumentBytes, "the exchange");
         Field? alternate = QueueArguments.Find(arguments, Alternate);
         return alternate is { Type: not 'S' } or { Value.Length: > byte.MaxValue }
@@ -69,15 +71,32 @@ public static class ExchangeArguments
     /// <summary>The type as it was declared.</summary>
     public static string TypeOf(in ExchangeSettings settings) => settings.IsDelayed ? Delayed : NameOf(settings.Type);
 
-    /// <summary>
-    /// The arguments as the client wrote them. An exchange that was created through <c>/v1</c> has no arguments, so they are
-    /// built from its settings.
-    /// </summary>
-    public static FieldTable ArgumentsOf(in ExchangeSettings settings) =>
-        settings is { Arguments.IsEmpty: true, Alternate.IsEmpty: false }
-            ? FieldTable.Of([new(Alternate, settings.Alternate.ToString())])
-            : settings.Arguments;
-
     /// <summary>The AMQP name of a type, for example <c>fanout</c>.</summary>
-    public static string NameOf(ExchangeType type) => type.ToString().ToLowerInvariant();
+    public static string NameOf(ExchangeType type) => type switch
+    {
+        ExchangeType.ConsistentHash => "x-consistent-hash",
+        ExchangeType.ModulusHash => "x-modulus-hash",
+        _ => type.ToString().ToLowerInvariant(),
+    };
+
+    private static void RequireHashKey(FieldTable arguments)
+    {
+        Field? header = QueueArguments.Find(arguments, HashKey.HeaderArgument);
+        Field? property = QueueArguments.Find(arguments, HashKey.PropertyArgument);
+        if (header is not null && property is not null)
+        {
+            throw QueueArguments.Refused("a header and a property cannot both be hashed", "name only one of them");
+        }
+
+        if (header is { Type: not 'S' })
+        {
+            throw QueueArguments.Refused($"invalid arg '{HashKey.HeaderArgument}'", "use the name of a header, as a text");
+        }
+
+        if (property is { } named && !HashKey.Properties.Contains(named.ToObject() as string))
+        {
+            throw QueueArguments.Refused(
+                $"invalid arg '{HashKey.PropertyArgument}'", $"use one of {string.Join(", ", HashKey.Properties)}");
+        }
+    }
 }

@@ -164,6 +164,7 @@ public static class Outcomes
         Refusal.KeyReused => new Problem(Reason.IdempotencyKeyReused),
         Refusal.InvalidGroup => Problem.Of(
             Reason.BadValue, $"the header {MessageGroup.Header} names no group", "use a text of 1 to 255 bytes, not a number"),
+        Refusal.InvalidWeight => BindingArguments.InvalidWeight,
         Refusal.IsStream => new Problem(Reason.IsStream, $"\"{queue}\" is a stream") { Queue = queue },
         Refusal.NotStream => new Problem(Reason.NotStream, $"\"{queue}\" is an ordinary queue") { Queue = queue },
         Refusal.NoSuchMessage => new Problem(Reason.NoSuchMessage) { Queue = queue },

@@ -70,7 +70,7 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     internal static ExchangeSettings Read(ref PayloadReader reader)
     {
         var type = (ExchangeType)reader.Byte();
-        reader.Require(type is >= ExchangeType.Direct and <= ExchangeType.Headers);
+        reader.Require(type is >= ExchangeType.Direct and <= ExchangeType.ModulusHash);
         bool autoDelete = reader.Flag();
         byte bits = reader.Byte();
         reader.Require(bits <= (TransientBit | InternalBit));

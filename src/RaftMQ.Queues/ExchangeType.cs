@@ -17,4 +17,13 @@ public enum ExchangeType : byte
 
     /// <summary>A binding matches if its arguments match the headers of the message.</summary>
     Headers = 4,
+
+    /// <summary>
+    /// The hash of a key chooses one target. The routing key of a binding is its weight. A new binding takes keys only for its
+    /// own target.
+    /// </summary>
+    ConsistentHash = 5,
+
+    /// <summary>The hash of the routing key, modulo the number of bindings, chooses one binding.</summary>
+    ModulusHash = 6,
 }

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace RaftMQ.Cluster.Tests;
 
-/// <summary>A virtual host with a policy, an exchange, an idempotency key, a stream, and messages in every state.</summary>
+/// <summary>A virtual host with a policy, exchanges, an idempotency key, a stream, and messages in every state.</summary>
 internal static class MixedState
 {
     private const int HourMs = 3_600_000;
@@ -41,6 +41,12 @@ internal static class MixedState
         }
 
         await ReceiveAsync(node, "jobs");
+        await SendAsync(node, HttpMethod.Put, "exchanges/hash?", new { type = "consistent-hash", hashHeader = "h" });
+        foreach (string queue in (string[])["paused", "dead", "jobs"])
+        {
+            await SendAsync(node, HttpMethod.Post, "exchanges/hash/bindings?", new { queue, routingKey = "2" });
+        }
+
         return await DescribeAsync(node);
     }
 
@@ -56,7 +62,10 @@ internal static class MixedState
     private static async Task<string> DescribeAsync(NodeClient node)
     {
         await PublishAsync(node);
+        string[] hashed = await Task.WhenAll(Enumerable.Range(0, 12).Select(key =>
+            SendAsync(node, HttpMethod.Post, "exchanges/hash/route?", new { headers = new { h = key } })));
         return string.Join('\n', await Task.WhenAll(Views.Select(view => SendAsync(node, HttpMethod.Get, view))))
+            + string.Concat(hashed)
             + await SendAsync(node, HttpMethod.Post, "queues/log/read?", new { reader = "audit" });
     }
 

@@ -35,6 +35,10 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         List<ImportNote> notes = await LeaveOutQueuesOfConsumersAsync(document);
         Keep(document, (list, item) => !_copied.Contains(list + item.ToJsonString()));
         string[] items = [.. ListsOf(document).SelectMany(list => list.Items.Select(item => list.Name + item!.ToJsonString()))];
+        notes.AddRange(Items(document, "exchanges").Where(IsHashExchange).Select(exchange => new ImportNote(
+            "exchange", $"{exchange["name"]}",
+            "may hash a key to another queue at the target; to keep the order, empty its queues before the publishers change",
+            $"{exchange["vhost"]}")));
         notes.AddRange(await KeepUsersOfTargetAsync(document, cancellation));
         notes.AddRange(KeepOwnPermissions(document));
         Rename(document);
@@ -47,6 +51,10 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         _copied.UnionWith(reply.Value.Accepted ? items : []);
         return reply.Value with { Warnings = [.. notes, .. reply.Value.Warnings] };
     }
+
+    private static bool IsHashExchange(JsonObject exchange) =>
+        $"{(exchange["arguments"] as JsonObject)?["x-delayed-type"] ?? exchange["type"]}"
+            is "x-consistent-hash" or "x-modulus-hash";
 
     private static IEnumerable<(string Name, JsonArray Items)> ListsOf(JsonObject document) =>
         document.Where(field => field.Value is JsonArray).Select(field => (field.Key, field.Value!.AsArray()));

@@ -14,7 +14,7 @@ internal static class BindCommand
     {
         Argument<string> exchange = ApiCommand.Exchange();
         var target = new Argument<string>("QUEUE") { Description = "The queue, or the exchange with --to-exchange." };
-        var key = new Option<string>("--routing-key") { Description = "Routing key or pattern.", HelpName = "KEY" };
+        var key = new Option<string>("--routing-key") { Description = "Routing key, pattern or weight.", HelpName = "KEY" };
         Option<JsonObject> headers = HeaderOption.Build("A header that messages must have. Can be given several times.");
         var match = new Option<string>("--match")
         {

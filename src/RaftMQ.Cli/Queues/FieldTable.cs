@@ -32,7 +32,9 @@ internal static class FieldTable
     /// <summary>The settings of an exchange.</summary>
     public static Field[] ExchangeSettings() =>
     [
-        Field.Text("type", "How messages are routed.", "direct|fanout|topic|headers"),
+        Field.Text("type", "How messages are routed.", "direct|fanout|topic|headers|consistent-hash|modulus-hash"),
+        Field.Text("hashHeader", "For consistent-hash: hash this header instead of the routing key.", "NAME"),
+        Field.Text("hashProperty", "For consistent-hash: hash this property.", "message_id|correlation_id|timestamp"),
         Field.Text("alternateExchange", "The exchange for messages that no binding matches.", "EXCHANGE"),
         Field.Flag("autoDelete", "Delete the exchange after its last binding."),
         Field.Flag("internal", "Accept messages from other exchanges only."),

@@ -7,7 +7,7 @@ namespace RaftMQ.Contracts;
 /// <summary>A new binding. Set either queue or toExchange.</summary>
 /// <param name="Queue">The queue that gets the messages.</param>
 /// <param name="ToExchange">The exchange that gets the messages, instead of a queue.</param>
-/// <param name="RoutingKey">The routing key, or the pattern for a topic exchange; at most 255 bytes.</param>
+/// <param name="RoutingKey">The routing key; the pattern for topic, or the weight for consistent-hash. At most 255 bytes.</param>
 /// <param name="Match">For a headers exchange: whether all headers must match, or any.</param>
 /// <param name="Headers">For a headers exchange: the headers that messages must have, as strings, numbers, true or false.</param>
 [Example("""{"queue": "jobs", "routingKey": "order.*"}""")]

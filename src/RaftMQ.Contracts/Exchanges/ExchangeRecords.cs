@@ -9,10 +9,14 @@ namespace RaftMQ.Contracts;
 /// <param name="AlternateExchange">The exchange that gets the messages that match no binding.</param>
 /// <param name="AutoDelete">Whether the exchange is deleted with its last binding.</param>
 /// <param name="Internal">Whether only other exchanges can send messages to the exchange.</param>
+/// <param name="HashHeader">For consistent-hash: the header that is hashed instead of the routing key.</param>
+/// <param name="HashProperty">For consistent-hash: the property that is hashed instead of the routing key.</param>
 [Example("""{"type": "topic"}""")]
 public sealed record CreateExchangeRequest(
-    [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
-    [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false);
+    [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
+    [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false,
+    [property: MaxLength(FieldBounds.MaxTextBytes)] string? HashHeader = null,
+    [property: AllowedValues("message_id", "correlation_id", "timestamp")] string? HashProperty = null);
 
 /// <summary>The exchange exists with the requested settings.</summary>
 /// <param name="Created">False if the exchange existed before.</param>
@@ -20,8 +24,10 @@ public sealed record CreateExchangeResponse(string Exchange, bool Created);
 
 /// <summary>An exchange with its settings.</summary>
 public sealed record ExchangeResponse(
-    string Exchange, [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal);
+    string Exchange,
+    [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal,
+    string? HashHeader = null, string? HashProperty = null);
 
 /// <summary>One page of exchanges.</summary>
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>
@@ -42,6 +48,18 @@ public sealed record RouteRequest
 
     /// <summary>An object of strings, numbers and booleans.</summary>
     public JsonElement? Headers { get; init; }
+
+    /// <summary>For an exchange with the hashProperty message_id.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? MessageId { get; init; }
+
+    /// <summary>For an exchange with the hashProperty correlation_id.</summary>
+    [MaxLength(FieldBounds.MaxTextBytes)]
+    public string? CorrelationId { get; init; }
+
+    /// <summary>For an exchange with the hashProperty timestamp: seconds since 1970.</summary>
+    [Range(0d, uint.MaxValue)]
+    public long? Timestamp { get; init; }
 }
 
 /// <summary>The queues that would get a message. A queue that is full may still refuse it.</summary>

@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http.HttpResults;
 using RaftMQ.Broker;
 using RaftMQ.Contracts;
@@ -30,6 +31,9 @@ internal static class ExchangeEndpoints
         var properties = new MessageProperties
         {
             Headers = body.Value.Headers is { } headers ? HeaderTable.Read(headers, """{"headers": {"region": "eu"}}""") : null,
+            MessageId = body.Value.MessageId,
+            CorrelationId = body.Value.CorrelationId,
+            TimestampSeconds = body.Value.Timestamp,
         };
         QueueName[] queues = await session.FindRouteAsync(
             session.VirtualHost.Id, Utf8Text.Of(exchange), Utf8Text.Of(body.Value.RoutingKey ?? ""),
@@ -56,19 +60,17 @@ internal static class ExchangeEndpoints
         BrokerSession session, string exchange, JsonBody<CreateExchangeRequest> body, IdempotencyKey key)
     {
         var name = Utf8Text.Of(RoutePaths.NewName(exchange));
-        CreateExchangeRequest request = body.Value;
-        if (request.AlternateExchange is { } alternate && QueueNames.Check(alternate) is { } problem)
+        ExchangeSettings settings = SettingsOf(body.Value);
+        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Id, name, settings, key.Text);
+
+        // The engine does not compare the hash key, because RabbitMQ accepts a declaration with another one.
+        if (!isNew && settings.Type == ExchangeType.ConsistentHash
+            && await session.FindExchangeAsync(session.VirtualHost.Id, name) is { } found
+            && HashKey.Of(found.Settings) != HashKey.Of(settings))
         {
-            throw new ProblemException(problem with { Field = "alternateExchange" });
+            throw new ProblemException(new Problem(Reason.ExchangeDiffers, $"\"{exchange}\""));
         }
 
-        var settings = new ExchangeSettings(Enum.Parse<ExchangeType>(request.Type, ignoreCase: true))
-        {
-            AutoDelete = request.AutoDelete,
-            IsInternal = request.Internal,
-            Alternate = Utf8Text.Of(request.AlternateExchange ?? ""),
-        };
-        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Id, name, settings, key.Text);
         var response = new CreateExchangeResponse(exchange, isNew);
         return isNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
@@ -90,11 +92,45 @@ internal static class ExchangeEndpoints
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 
+    /// <summary>Translates a request to the arguments of AMQP, so that both protocols make the same exchange.</summary>
+    private static ExchangeSettings SettingsOf(CreateExchangeRequest request)
+    {
+        if (request.AlternateExchange is { } alternate && QueueNames.Check(alternate) is { } problem)
+        {
+            throw new ProblemException(problem with { Field = "alternateExchange" });
+        }
+
+        ExchangeType type = Enum.GetValues<ExchangeType>().Single(each => NameOf(each) == request.Type);
+        if (type != ExchangeType.ConsistentHash && (request.HashHeader ?? request.HashProperty) is not null)
+        {
+            throw FieldRule.Refused(
+                request.HashHeader is null ? "hashProperty" : "hashHeader", Reason.BadValue,
+                $"an exchange of the type {request.Type} hashes no header or property", "use the type consistent-hash");
+        }
+
+        Dictionary<string, object?> arguments = new()
+        {
+            [ExchangeArguments.Alternate] = request.AlternateExchange,
+            [HashKey.HeaderArgument] = request.HashHeader,
+            [HashKey.PropertyArgument] = request.HashProperty,
+        };
+        FieldTable named = FieldTable.Of(arguments.Where(argument => argument.Value is not null));
+        return ExchangeArguments.Read(ExchangeArguments.NameOf(type), named) with
+        {
+            AutoDelete = request.AutoDelete,
+            IsInternal = request.Internal,
+        };
+    }
+
+    private static string NameOf(ExchangeType type) => JsonNamingPolicy.KebabCaseLower.ConvertName($"{type}");
+
     private static ExchangeResponse ResponseOf(ExchangeInfo exchange)
     {
         ExchangeSettings settings = exchange.Settings;
+        var hashed = HashKey.Of(settings);
         return new ExchangeResponse(
-            $"{exchange.Name}", $"{settings.Type}".ToLowerInvariant(),
-            settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal);
+            $"{exchange.Name}", NameOf(settings.Type),
+            settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal,
+            hashed.Header?.ToString(), hashed.Property);
     }
 }

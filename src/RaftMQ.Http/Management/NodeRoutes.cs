@@ -13,8 +13,6 @@ internal static class NodeRoutes
     /// <inheritdoc cref="RabbitMqNames.Version"/>
     public const string RabbitMqVersion = RabbitMqNames.Version;
 
-    private static readonly string[] _exchangeTypes = ["direct", "fanout", "headers", "topic", "x-delayed-message"];
-
     public static string NameOf(uint node) => RabbitMqNames.OfNode(node);
 
     /// <summary>RabbitMQ's name for the protocol of a port.</summary>
@@ -60,7 +58,7 @@ internal static class NodeRoutes
             ["node"] = NameOf(context.Service().Monitor.Node),
             ["exchange_types"] = new JsonArray(
             [
-                .. _exchangeTypes.Select(name =>
+                .. ExchangeArguments.Types.Select(name =>
                     new JsonObject { ["name"] = name, ["description"] = $"AMQP {name} exchange", ["enabled"] = true }),
             ]),
         };

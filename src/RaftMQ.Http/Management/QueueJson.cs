@@ -41,7 +41,7 @@ internal static class QueueJson
         ["durable"] = exchange.Settings.Durable ?? true,
         ["auto_delete"] = exchange.Settings.AutoDelete,
         ["internal"] = exchange.Settings.IsInternal,
-        ["arguments"] = FieldJson.ToNode(ExchangeArguments.ArgumentsOf(exchange.Settings)),
+        ["arguments"] = FieldJson.ToNode(exchange.Settings.Arguments),
         ["policy"] = exchange.Policy?.ToString(),
     };
 

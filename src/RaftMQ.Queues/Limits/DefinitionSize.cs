@@ -32,7 +32,7 @@ public readonly record struct DefinitionSize(Resource Resource, int Amount, int 
     /// <summary>The size of a binding. Its memory is an upper bound, because the ids are not known yet.</summary>
     public static DefinitionSize Of(ExchangeType source, Utf8Text routingKey, FieldTable arguments) => new(
         Resource.Bindings,
-        Binding.WeightOf(source, routingKey),
+        Binding.AmountOf(source, routingKey),
         Binding.MemoryBytesOf(routingKey, arguments, BindingHeadBytes + routingKey.Bytes.Length + arguments.Encoded.Length));
 
     /// <summary>The size of a policy.</summary>

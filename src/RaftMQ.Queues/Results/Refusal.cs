@@ -133,6 +133,9 @@ public enum Refusal : byte
     /// <summary>A queue with groups would get a message whose <see cref="MessageGroup.Header"/> is no valid group.</summary>
     InvalidGroup,
 
+    /// <summary>The routing key of a new binding of a consistent-hash exchange is no <see cref="HashWeight"/>.</summary>
+    InvalidWeight,
+
     /// <summary>The operation would remove or move messages of a stream.</summary>
     IsStream,
 

@@ -12,11 +12,12 @@ internal interface IBindingIndex
     /// <summary>Adds the matching bindings to the search in any order. Stops early if the search has spent its budget.</summary>
     void Find(RouteSearch search);
 
-    static IBindingIndex For(ExchangeType type) => type switch
+    static IBindingIndex For(in ExchangeSettings settings) => settings.Type switch
     {
         ExchangeType.Direct => new DirectBindings(),
         ExchangeType.Fanout => new FanoutBindings(),
         ExchangeType.Topic => new TopicBindings(),
+        ExchangeType.ConsistentHash or ExchangeType.ModulusHash => new HashBindings(settings),
         _ => new HeadersBindings(),
     };
 }

@@ -11,7 +11,7 @@ internal sealed class RouteSearch
 {
     private readonly Envelope _envelope;
     private readonly long _maxSteps;
-    private FieldTable? _table;
+    private MessageProperties? _properties;
     private Dictionary<Utf8Text, Field>? _headers;
 
     /// <param name="envelope">The message. Its properties are decoded only if a binding or its routing keys need them.</param>
@@ -38,12 +38,13 @@ internal sealed class RouteSearch
 
     public long Steps { get; private set; }
 
-    /// <summary>Whether the result depends on the headers.</summary>
-    public bool HasReadHeaders => _table is not null;
+    /// <summary>Whether the result depends on the headers, or on other properties.</summary>
+    public bool HasReadHeaders => _properties is not null;
 
-    private FieldTable Table => _table ??= MessageProperties.TryRead(_envelope.Properties ?? default, out MessageProperties read)
-        ? read.Headers ?? default
-        : default;
+    private MessageProperties Properties =>
+        _properties ??= MessageProperties.TryRead(_envelope.Properties ?? default, out MessageProperties read) ? read : new();
+
+    private FieldTable Table => Properties.Headers ?? default;
 
     /// <summary>Adds steps to the cost of the search.</summary>
     /// <returns>False if the search must be aborted.</returns>
@@ -78,6 +79,18 @@ internal sealed class RouteSearch
         TrySpend(Work.Comparison + ((field.Name.Length + field.Value.Length) / Work.BytesPerStep));
         return _headers.TryGetValue(new Utf8Text(field.Name), out Field header)
             && (field.Type == 'V' || AreEqual(field, header));
+    }
+
+    /// <summary>The bytes that a hash exchange hashes; empty if the message lacks the header or the property.</summary>
+    public ReadOnlyMemory<byte> BytesOf(HashKey key)
+    {
+        if (key.Header is { } name)
+        {
+            TrySpend(name.Bytes.Length / Work.BytesPerStep);
+            return (_headers ??= Read()).TryGetValue(name, out Field header) ? HashKey.BytesOf(header) : default;
+        }
+
+        return key.Property is null ? RoutingKey.Bytes : key.BytesOf(Properties);
     }
 
     private static bool AreEqual(Field one, Field other) => (NumberOf(one), NumberOf(other)) switch

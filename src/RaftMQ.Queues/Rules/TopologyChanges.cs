@@ -72,6 +72,11 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             return new RequestResult { Refusal = refusal };
         }
 
+        if (!bind.Removes && !HashWeight.IsAllowed(source!.Settings.Type, bind.RoutingKey))
+        {
+            return new RequestResult { Refusal = Refusal.InvalidWeight };
+        }
+
         scope.Work += Work.Definition + (bind.Parts * Work.Comparison);
         var arguments = new FieldTable(bind.Arguments.Encoded.ToArray());
         var binding = new Binding(Topology.FreeBinding, source!, bind.RoutingKey.Copy(), arguments)
@@ -99,7 +104,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
     private RequestResult Add(Binding binding)
     {
         RequestResult refused =
-            state.CheckDefinition(binding.Source.Host, Resource.Bindings, binding.Weight, binding.MemoryBytes);
+            state.CheckDefinition(binding.Source.Host, Resource.Bindings, binding.Amount, binding.MemoryBytes);
         if (refused.Refusal != Refusal.None)
         {
             return refused;

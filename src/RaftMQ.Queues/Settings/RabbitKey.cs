@@ -166,10 +166,11 @@ public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func
         Accepts = value => value is string text && Encoding.UTF8.GetByteCount(text) <= byte.MaxValue,
     };
 
+    /// <summary>An age above the longest time to live means no limit, because a cap would remove messages too early.</summary>
     internal static readonly KeyValues Age = new(
-        "a number from 1 and one of the units Y, M, D, h, m and s, up to 10Y",
-        value => value is string text && Interval.ParseMs(text) <= EngineLimits.MaxDelayMs,
-        value => Interval.ParseMs((string)value!),
+        "a number from 1 and one of the units Y, M, D, h, m and s",
+        value => value is string text && Interval.ParseMs(text) is not null,
+        value => Interval.ParseMs((string)value!) is <= EngineLimits.MaxDelayMs and var ms ? ms : null,
         ms => $"{Math.Max((ms + 999) / 1_000, 1)}s");
 
     /// <summary>

@@ -53,7 +53,8 @@ internal sealed class TopologyRecord(EngineState state)
         var arguments = new FieldTable(reader.Bytes((int)reader.Number(int.MaxValue)).ToArray());
         Queue? queue = toExchange ? null : state.Queues.Find(target) ?? state.Queues.FindRemains(target);
         Exchange? exchange = toExchange ? state.Topology.Find(target) : null;
-        bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null);
+        bool isValid = reader.IsValid && source is not null && (queue is not null || exchange is not null)
+            && HashWeight.IsAllowed(source.Settings.Type, routingKey);
         return isValid ? new Binding(id, source!, routingKey, arguments) { Queue = queue, Exchange = exchange } : null;
     }
 }

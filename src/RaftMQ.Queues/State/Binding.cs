@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>Routes messages from an exchange to a queue or to another exchange.</summary>
 internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, FieldTable arguments)
 {
-    private const int WordsPerWeight = 16;
+    private const int WordsPerAmount = 16;
 
     public uint Id => id;
 
@@ -17,6 +17,8 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
 
     /// <summary>The target exchange; null if the target is a queue.</summary>
     public Exchange? Exchange { get; init; }
+
+    public Utf8Text TargetName => Queue is null ? Exchange!.Name : new Utf8Text(Queue.Name.Utf8);
 
     public Utf8Text RoutingKey => routingKey;
 
@@ -48,13 +50,13 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
     /// The number of bindings that this binding counts as for the limits. A long topic pattern counts as several bindings,
     /// because removing it takes longer.
     /// </summary>
-    public int Weight => WeightOf(source.Settings.Type, routingKey);
+    public int Amount => AmountOf(source.Settings.Type, routingKey);
 
     /// <summary>The <see cref="Footprint"/> of the binding.</summary>
     public int MemoryBytes => field > 0 ? field : field = MemoryBytesOf(routingKey, arguments, Identity.Bytes.Length);
 
-    public static int WeightOf(ExchangeType source, Utf8Text routingKey) =>
-        Math.Max(1, (WordsOf(source, routingKey) + WordsPerWeight - 1) / WordsPerWeight);
+    public static int AmountOf(ExchangeType source, Utf8Text routingKey) =>
+        Math.Max(1, (WordsOf(source, routingKey) + WordsPerAmount - 1) / WordsPerAmount);
 
     public static int MemoryBytesOf(Utf8Text routingKey, FieldTable arguments, int identityBytes) => Footprint.Binding
         + (Footprint.BindingPart * Operations.Bind.PartsOf(routingKey, arguments))
@@ -70,7 +72,7 @@ internal sealed class Binding(uint id, Exchange source, Utf8Text routingKey, Fie
         id,
         source.VirtualHost,
         source.Name,
-        Queue is null ? Exchange!.Name : new Utf8Text(Queue.Name.Utf8),
+        TargetName,
         Queue is null,
         routingKey,
         arguments);

@@ -26,7 +26,7 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     public Utf8Text? Alternate => settings.NamesAlternate ? settings.Alternate : Policy?.Alternate;
 
     /// <summary>Finds the bindings that match a message; derived.</summary>
-    public IBindingIndex Index { get; } = IBindingIndex.For(settings.Type);
+    public IBindingIndex Index { get; } = IBindingIndex.For(settings);
 
     /// <summary>The bindings whose source is this exchange; derived.</summary>
     public HashSet<Binding> Outgoing { get; } = [];

@@ -285,7 +285,7 @@ internal sealed class Topology(EngineMemory memory)
 
     private void Count(Binding binding, int sign)
     {
-        binding.Source.Host.Count(Resource.Bindings, sign * binding.Weight);
+        binding.Source.Host.Count(Resource.Bindings, sign * binding.Amount);
         binding.Source.Host.Count(Resource.MemoryBytes, sign * binding.MemoryBytes);
         Work += binding.Words * Queues.Work.Comparison;
         Count(HashOf(binding), NumberBytes + binding.Identity.Bytes.Length, sign);

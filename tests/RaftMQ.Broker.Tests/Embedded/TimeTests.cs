@@ -7,6 +7,23 @@ namespace RaftMQ.Embedded.Tests;
 
 public sealed class TimeTests
 {
+    [Theory]
+    [InlineData("10Y", 0)]
+    [InlineData("20Y", 1)]
+    public async Task An_age_above_ten_years_is_accepted_and_not_cut(string age, uint left)
+    {
+        await using EmbeddedBroker broker = await EmbeddedBroker.StartAsync();
+        await using IConnection connection = await Clients.ConnectAsync(broker.AmqpUri);
+        IChannel channel = await connection.ConfirmingChannelAsync();
+        await channel.DeclareAsync("log", new() { ["x-queue-type"] = "stream", ["x-max-age"] = age });
+        await channel.PublishAsync("log", "old");
+
+        await broker.AdvanceTimeAsync(TimeSpan.FromDays(2_000));
+        await broker.AdvanceTimeAsync(TimeSpan.FromDays(2_000));
+
+        (await channel.MessageCountAsync("log")).ShouldBe(left);
+    }
+
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     [Theory]

@@ -137,6 +137,24 @@ public sealed class AllowedDifferenceTests
         """,
         $"1 basic.get-ok body={body} headers={{x-last-death-queue=p}}").ShouldBe(row);
 
+    [Theory]
+    [InlineData("multiple", "body=m1", "messages that move at the same time")]
+    [InlineData("multiple", "body=m2 priority=9", null)]
+    [InlineData("multiple requeue", "body=m1", null)]
+    [InlineData("", "body=m1", null)]
+    public void Dead_letters_may_ignore_their_priorities_only_if_one_nack_has_rejected_them(string how, string ours, string? row)
+    {
+        const string Death = "headers={x-death=[{queue=q reason=rejected}]}";
+        RowOf(
+            $$"""
+            1 queue.declare queue=q arguments={x-max-priority=9}
+            1 basic.nack {{how}}
+            4 basic.get queue=dead
+              4 basic.get-ok body=m2 priority=5 {{Death}}
+            """,
+            $"4 basic.get-ok {ours} {Death}").ShouldBe(row);
+    }
+
     private static IEnumerable<string> RowsBelow(string heading) =>
         File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
             .SkipWhile(line => line != heading).Skip(1).TakeWhile(line => !line.StartsWith('#'))

@@ -22,6 +22,7 @@ public sealed class HostileTopologyTests
     /// <summary>The bounds that the work limits promise, in units that the test can count independently.</summary>
     private const int MaxCopies = (600_000 + 2_000_000) / 16;
     private const int MaxComparedHeaders = (600_000 + 2_000_000) / 2;
+    private const int MaxHashedBindings = (600_000 + 2_000_000) / 4;
 
     private readonly QueueEngine _engine = new();
     private readonly long _heapBefore = GC.GetTotalMemory(forceFullCollection: true);
@@ -52,11 +53,23 @@ public sealed class HostileTopologyTests
         SendAll(topology.Declarations);
         long headers =
             topology.Shape == HostileShape.Headers ? topology.Declarations.OfType<Bind>().Sum(bind => bind.Parts - 1) : 0;
+        bool hashes = topology.Shape is HostileShape.ConsistentHash or HostileShape.ModulusHash;
+        int bindings = _engine.Bindings().Count();
+        (!hashes || _engine.Used(Resource.Bindings) > bindings).ShouldBeTrue($"seed {seed}: no dead bindings");
 
         for (int i = 0; i < PublishEntries; i++)
         {
             int executed = Send([.. Enumerable.Range(0, 200).Select(_ => (IOperation)topology.NextPublish("x"u8.ToArray()))]);
             (executed * headers).ShouldBeLessThanOrEqualTo(MaxComparedHeaders, $"seed {seed}");
+            if (hashes)
+            {
+                _results.Requests.ShouldAllBe(result => result.Published.QueueCount == 1, $"seed {seed}");
+            }
+
+            if (topology.Shape == HostileShape.ConsistentHash)
+            {
+                (executed * bindings).ShouldBeLessThanOrEqualTo(MaxHashedBindings, $"seed {seed}");
+            }
         }
 
         RequireHeapBelowLimit(seed);

@@ -162,6 +162,11 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
                 Properties = random.OneIn(50) ? new byte[] { 0x20, 0, 0, 0, 0, 9, 1 }
                     : new MessageProperties { Headers = headers.IsEmpty ? null : headers }.Encode(),
             };
+        if (topology.HasHashes && random.OneIn(2))
+        {
+            content = content with { Properties = topology.NextHashedProperties() };
+        }
+
         if (topology.HasGroups && !random.OneIn(5))
         {
             object group = random.OneIn(30) ? random.Pick<object>(7L, "") : random.Pick("g", "g", "a");

@@ -51,6 +51,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     /// <summary>Whether the queue b is mostly a stream.</summary>
     public bool HasStream { get; } = seed % 13 < 3;
 
+    /// <summary>Whether the exchange x is used often, and most declared exchanges are hash exchanges.</summary>
+    public bool HasHashes { get; } = seed % 4 == 2;
+
     /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
     private bool HasBroadcast => seed % 7 == 0;
 
@@ -62,8 +65,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         random.OneIn(40) ? "" : model.Queues.Count > 0 && random.OneIn(2) ? random.Pick("b", "b", "c") : "a") with
     { VirtualHost = NextVirtualHost() };
 
-    public Utf8Text NextExchange() =>
-        Utf8Text.Of(random.OneIn(40) ? "" : HasBroadcast && !random.OneIn(4) ? "amq.fanout" : random.Pick(Exchanges));
+    public Utf8Text NextExchange() => HasHashes && random.OneIn(2) ? Utf8Text.Of("x")
+        : Utf8Text.Of(random.OneIn(40) ? "" : HasBroadcast && !random.OneIn(4) ? "amq.fanout" : random.Pick(Exchanges));
 
     /// <summary>The name of a queue, or some words.</summary>
     public Utf8Text NextRoutingKey() => random.OneIn(2) ? Utf8Text.Of(random.Pick("a", "b", "c")) : Words("a", "b", "");
@@ -78,13 +81,22 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         return new MessageProperties { Headers = FieldTable.Join([.. NextHeaders(), .. keys]) }.Encode();
     }
 
+    /// <summary>Properties with the values that a hash exchange may hash.</summary>
+    public byte[] NextHashedProperties() => new MessageProperties
+    {
+        Headers = NextHeaders(),
+        MessageId = random.Pick("1", "2", "3", null),
+        CorrelationId = random.Pick("4", "5", "6", null),
+        TimestampSeconds = random.Pick<long?>(7, 8, 9, null),
+    }.Encode();
+
     /// <summary>An operation on exchanges, policies or virtual hosts.</summary>
     public IOperation NextChange(uint session)
     {
         int which = random.Next(20);
         return HasVirtualHosts && which < 4 ? NextHostChange()
             : HasPolicies && (!HasExchanges || which < 9) ? NextPolicyChange()
-            : which < 12 ? new DeclareExchange(NextVirtualHost(), NextExchange(), NextExchangeSettings())
+            : which < 12 ? new DeclareExchange(NextVirtualHost(), NextExchange(), WithHash(NextExchangeSettings()))
             : which == 12 ? new DeleteExchange(NextVirtualHost(), NextExchange()) { IfUnused = random.OneIn(2) }
             : NextBind(session);
     }
@@ -220,6 +232,14 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         Alternate = random.OneIn(3) ? NextExchange() : default,
     };
 
+    private ExchangeSettings WithHash(ExchangeSettings settings) => !HasHashes || random.OneIn(4) ? settings : settings with
+    {
+        Type = random.OneIn(3) ? ExchangeType.ModulusHash : ExchangeType.ConsistentHash,
+        Arguments = new FieldTable(random.Pick(
+            [], Text("hash-header", random.Pick("h0", "h0", "BCC", "x-last-death-queue")),
+            Text("hash-property", random.Pick("message_id", "correlation_id", "timestamp")))),
+    };
+
     private bool? NextLabel(int oneIn) => _labels.Next(oneIn) == 0 ? _labels.Next(2) == 0 : null;
 
     private Bind NextBind(uint session)
@@ -241,7 +261,8 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
             NextVirtualHost(),
             NextExchange(),
             toExchange ? NextExchange() : new Utf8Text(NextQueue().Utf8),
-            random.OneIn(3) ? NextRoutingKey() : Words("a", "b", "*", "#", "#"))
+            HasHashes && !random.OneIn(4) ? Utf8Text.Of(random.Pick("1", "1", "2", "+3", "05", "10000", "10001", "0"))
+                : random.OneIn(3) ? NextRoutingKey() : Words("a", "b", "*", "#", "#"))
         {
             ToExchange = toExchange,
             Arguments = random.OneIn(2) ? NextArguments() : default,

@@ -62,6 +62,7 @@ internal sealed class Reached
         "makes a dead letter of a refused message", "past a full queue",
         "queues a dead letter", "retries a dead letter", "is followed by a cut",
         "several deaths", "died twice for the same reason", "to several queues", "knows the id in some queues",
+        "chooses by ConsistentHash", "chooses by ConsistentHash with properties", "chooses by ModulusHash",
         "uses an alternate exchange", "deletes an exchange with its last binding",
         "Settle activates", "AdvanceTime activates", "PurgeQueue activates", "Receive activates", "evicts a blocked message",
         "RedriveQueue joins a free group", "Publish appends to a stream", "Settle appends to a stream",

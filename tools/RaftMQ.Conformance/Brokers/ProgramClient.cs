@@ -132,9 +132,11 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         [
             .. _events.OrderBy(seen => seen.Channel).ThenBy(seen => seen.Fields.Text("consumer-tag"), StringComparer.Ordinal)
                 .ThenBy(seen => seen.Fields.Integer("publish")).ThenBy(seen => seen.Name != "basic.return")
-                .Select(seen => WithoutStreamCounts(seen.With((Table)Normalize(seen.Fields)!))),
-            .. states.Select(WithoutStreamCounts),
-            .. _isListing ? await ListQueuesAsync() : [],
+                .Select(seen => WithoutUnequalCounts(seen.With((Table)Normalize(seen.Fields)!))),
+            .. states.Where(state => !IsShard(state)).Select(WithoutUnequalCounts),
+            .. states.Where(IsShard).GroupBy(_ => Method.Shards, (name, shards) => new Method(
+                0, Method.QueueState, new Table { ["queue"] = name, ["messages"] = shards.Sum(shard => shard.Messages) })),
+            .. _isListing ? (await ListQueuesAsync()).Where(queue => !IsShard(queue)) : [],
         ];
     }
 
@@ -149,11 +151,13 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
         await broker.RequestAsync(HttpMethod.Delete, $"vhosts/{_virtualHost}");
     }
 
+    private static bool IsShard(Method seen) => seen.Queue.StartsWith(Method.Shards, StringComparison.Ordinal);
+
     /// <summary>
     /// RabbitMQ's <c>declare-ok</c> has an old message count for a stream, and no consumers. So only
-    /// <see cref="Method.QueueList"/> compares the counts of a stream.
+    /// <see cref="Method.QueueList"/> compares the counts of a stream. Of <see cref="Method.Shards"/>, only the sum is compared.
     /// </summary>
-    private Method WithoutStreamCounts(Method seen) => _queues.GetValueOrDefault(seen.Queue) is { IsStream: true }
+    private Method WithoutUnequalCounts(Method seen) => IsShard(seen) || _queues.GetValueOrDefault(seen.Queue)?.IsStream == true
         ? seen.With(seen.Fields.Without("messages", "consumers"))
         : seen;
 
@@ -161,10 +165,11 @@ internal sealed class ProgramClient(BrokerAddress broker, int copyPauseMs = 0) :
 
     /// <summary>
     /// Replaces values that differ between executions: the names of server-named queues, and the times in <c>x-death</c>.
+    /// Removes the header <c>x-acquired-count</c>, which RabbitMQ 4.2 does not have.
     /// </summary>
     private object? Normalize(object? value) => value switch
     {
-        Table table => new Table(table.Select(field => KeyValuePair.Create(
+        Table table => new Table(table.Without("x-acquired-count").Select(field => KeyValuePair.Create(
             field.Key, field is { Key: "time", Value: TypedInteger { Type: 'T' } } ? true : Normalize(field.Value)))),
         List<object?> list => list.ConvertAll(Normalize),
         string text => _aliases.Find(each => each.Name == text).Alias ?? text,

@@ -26,7 +26,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             SettlesCommitTogether),
         new("messages that move at the same time", "stronger: they move atomically",
             OrdersArrivals, ChoosesAnotherConsumer, ReturnsTogether, DeliversHeadBeforeDropping, SendsNothingToClosingChannel,
-            CascadesInOneStep, DeadLettersKeepTheirPlaces),
+            CascadesInOneStep, DeadLettersKeepTheirPlaces, RejectsInDeliveryOrder),
         new("waits", "stronger: they end sooner",
             RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
         new("`x-delivery-count` of a dead letter", "an exception: a message has no room for it", CountsNoClosedChannels)
@@ -34,7 +34,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             EndsProgram = false,
         },
         new("`basic.qos`", "an exception: the engine knows only the prefetch of each consumer", ReservesForEachConsumer),
-        new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern),
+        new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern, RefusesLargeWeight, RefusesHashHeader),
         new("durability", "stronger: nothing is lost"),
         new("a full broker", "stronger: consumers can free space"),
         new("permissions", "only allows more"),
@@ -44,7 +44,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
 
     public static IReadOnlyList<AllowedDifference> OfStreams { get; } =
     [
-        new("retention", "stronger: it is exact; an age above ten years is refused loudly", RefusesLongAge),
+        new("retention", "stronger: it is exact"),
         new("starts and filters", "stronger: they are exact"),
         new("properties of a delivery", "stronger: nothing is lost", KeepsProperties) { EndsProgram = false },
         new("counts", "stronger: they are exact", CountsDeletedMessages) { EndsProgram = false },

@@ -146,6 +146,18 @@ internal static class Causes
             || ours.Fields.Integer("priority") != theirs.Fields.Integer("priority"));
 
     /// <summary>
+    /// Recognises that RaftMQ dead-letters the messages of one <c>basic.nack</c> in the order of their deliveries. RabbitMQ sorts
+    /// them by consumer, and then by their priority in a classic queue.
+    /// </summary>
+    public static bool RejectsInDeliveryOrder(Difference difference, History history) =>
+        difference is { IsOnlyInMessages: true, Surplus: 0, FirstOtherDelivery: (Method theirs, Method ours) }
+        && (theirs.MayBeAnotherThan(ours) || difference.IsOnlyInOrder)
+        && ours.Deaths.Intersect(theirs.Deaths).Any(death => death.Reason == "rejected"
+            && history.ChannelsThatRejectedSeveral.Any(channel => history.SourcesOf(channel) > 1
+                || (history.Has(death.Queue, "max-priority")
+                    && theirs.Fields.Integer("priority") > ours.Fields.Integer("priority"))));
+
+    /// <summary>
     /// Recognises that the brokers deliver the same messages to different consumers. There are two causes. Either this step has
     /// made several consumers ready for a message at once, or the brokers have a different round-robin order of consumers with
     /// equal priorities. The order can differ after an earlier step made several consumers ready, or after a message was dropped
@@ -261,6 +273,16 @@ internal static class Causes
 
     public static bool RefusesType(Difference difference, History history) =>
         difference.Step.Fields.Text("type") == "x-local-random" && History.IsRefusal(difference.Extra);
+
+    public static bool RefusesLargeWeight(Difference difference, History history) =>
+        int.TryParse(difference.Step.Fields.Text("routing-key"), out int weight) && weight > 10_000
+        && difference is { Missing: [{ Name: "queue.bind-ok" }], Extra: [var ours] } && ours.Fields.Integer("reply-code") == 406;
+
+    /// <summary>Recognises that RabbitMQ has an internal error if the name of the hashed header is no text.</summary>
+    public static bool RefusesHashHeader(Difference difference, History history) =>
+        difference.Step.Arguments.GetValueOrDefault("hash-header") is long
+        && difference.Missing.Contains(Method.Parse("0 connection.close reply-code=541"))
+        && difference.Extra.Contains(Method.Parse($"{difference.Step.Channel} channel.close reply-code=406"));
 
     public static bool RefusesPattern(Difference difference, History history) =>
         difference.Step.Fields.Text("pattern").Contains(@"\1", StringComparison.Ordinal)

@@ -49,7 +49,8 @@ internal sealed class History(Recording recording)
     /// or if the dead letter is retried.
     /// </summary>
     public bool MayDelayDeadLetters => MayHoldDeadLetters || (AnyQueueHas("dead-letter-exchange") && _accepted.Exists(step =>
-        step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
+        step.Arguments.ContainsKey("hash-header") || step.Arguments.ContainsKey("hash-property")
+        || step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
 
     private IEnumerable<Method> Declarations =>
         _accepted.Where(step => step.Name == "queue.declare" && !step.Fields.Flag("passive"));
@@ -159,6 +160,10 @@ internal sealed class History(Recording recording)
             && step.Name is "basic.publish" or "basic.ack" or "basic.nack" or "basic.reject"),
     ];
 
+    /// <summary>The channels on which one <c>basic.nack</c> or one commit may have rejected several messages.</summary>
+    public IEnumerable<int> ChannelsThatRejectedSeveral => _accepted.Where(step => IsReject(step) && step.Fields.Flag("multiple"))
+        .Concat(Commits.Where(commit => commit.Count(IsReject) > 1).Select(commit => commit[0])).Select(step => step.Channel);
+
     /// <summary>Whether this message was published in a transaction whose commit was refused.</summary>
     public bool WasInRefusedCommit(Method delivery) => recording.Steps.Index()
         .Where(each => IsRefusal(recording.Observations[each.Index]))
@@ -203,6 +208,8 @@ internal sealed class History(Recording recording)
     private IEnumerable<Table> DefinitionsFor(string queue) => _accepted
         .Where(step => step.ChangesPolicy && Regex.IsMatch(queue, step.Fields.Text("pattern")))
         .Select(step => step.Fields.Nested("definition"));
+
+    private static bool IsReject(Method step) => step.Name is "basic.nack" or "basic.reject" && !step.Fields.Flag("requeue");
 
     private static string NameOf(Method declaration) => declaration.Fields.Text("alias") + declaration.Queue;
 }

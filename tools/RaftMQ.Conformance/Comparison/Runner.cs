@@ -168,5 +168,6 @@ internal static class Runner
     private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested
         ? HasShortTime(nested)
         : field.Key is "expiration" or "x-message-ttl" or "message-ttl" or "x-expires" or "expires"
+            or "x-delayed-retry-min" or "delayed-retry-min"
             && Setting.IsShortTime(field.Value));
 }

@@ -39,9 +39,6 @@ internal static class StreamCauses
         && difference.Step.Arguments.Keys.Concat(difference.Step.Fields.Nested("definition").Keys)
             .Any(key => key is "x-stream-offset" or "x-max-age" or "max-age");
 
-    public static bool RefusesLongAge(Difference difference, History history) => CodesOf(difference) is (0, 406)
-        && difference.Step.Arguments.Text("x-max-age") is [.. var years, 'Y'] && int.TryParse(years, out int count) && count > 10;
-
     private static (long Theirs, long Ours) CodesOf(Difference difference) =>
         (CodeIn(difference.Expected), CodeIn(difference.Actual));
 

@@ -10,7 +10,8 @@ internal sealed partial class Generator
     private bool MayShareChunks => Has(Feature.Transactions) || Has(Feature.DeadLetters);
 
     /// <inheritdoc cref="Generate"/>
-    public static Recording GenerateWithStreams(int seed) => new($"{seed}", new Generator(seed).BuildWithStreams(), []);
+    public static Recording GenerateWithStreams(int seed) =>
+        new($"{seed}", WithoutQuorumPriorities(new Generator(seed).BuildWithStreams()), []);
 
     private List<Method> BuildWithStreams()
     {

@@ -21,6 +21,7 @@ internal sealed partial class Generator
         {
             string type = Has(Feature.Chains) && index < 2 && Chance(60) ? (index == 0 ? "topic" : "headers") : AnyType();
             Add(Spare, $"exchange.declare exchange=e{index} type={type} {ExchangeOptions()}");
+            _steps[^1] = Has(Feature.Hashes) && Chance(70) ? AsHashExchange(_steps[^1]) : _steps[^1];
             _exchanges.Add(_steps[^1]);
         }
 
@@ -47,7 +48,7 @@ internal sealed partial class Generator
             Bind("exchange.bind destination=e1 source", _exchanges[0]);
         }
 
-        if (Has(Feature.DeadLetters) && Chance(60))
+        if (Has(Feature.DeadLetters) && !IsHash(_exchanges[0]) && Chance(60))
         {
             // This binding matches the dead letters of the first queue, whatever the type of the exchange is.
             string key = _exchanges[0].Fields.Text("type") == "topic" ? "#" : "q0";
@@ -151,6 +152,12 @@ internal sealed partial class Generator
 
     private void Bind(string beginning, Method source)
     {
+        if (IsHash(source))
+        {
+            BindToHashExchange(beginning, source.Fields.Text("exchange"));
+            return;
+        }
+
         string match = source.Fields.Text("type") switch
         {
             "topic" => $"routing-key={Word("# # * a a a.* a.# #.b *.b *.* a.#.b #.# \"\" #.a.# *.#")}",
@@ -209,7 +216,7 @@ internal sealed partial class Generator
             2 or 3 => fields.With("arguments", arguments.With(key, value)),
             4 => fields.With("arguments", arguments.Without(present)),
             5 when present != "" => fields.With("arguments", arguments.With(present, retyped)),
-            6 when !isQueue => fields.With("type", AnyType()),
+            6 when !isQueue => fields.With("type", IsHash(first) && Chance(50) ? AnyHashType() : AnyType()),
             _ => fields,
         };
         _steps.Add(new Method(Has(Feature.Lifetimes) ? Pick(Spare, 3) : Spare, first.Name, fields));

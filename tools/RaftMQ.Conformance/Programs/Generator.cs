@@ -16,6 +16,10 @@ internal enum Feature
     Policies, OperatorPolicies, Exchanges, Chains, Alternates, CarbonCopies, Mandatory, Properties, LargeBodies, Bursts,
     Confirms, Transactions, Consumers, CompetingConsumers, ConsumerPriorities, Prefetch, ChangingPrefetch, Recover,
 
+    /// <summary>Several consumers on one channel, each with a prefetch of its own.</summary>
+    MixedPrefetch,
+    Hashes,
+
     /// <summary>Exclusive, auto-delete and server-named queues, and auto-delete exchanges.</summary>
     Lifetimes,
     Deletes, Closes, Redeclarations, Mistakes,
@@ -56,7 +60,9 @@ internal sealed partial class Generator
         Imply(Feature.Overflow, Pick(Feature.Lengths, Feature.Lengths, Feature.Bytes));
         Imply(Feature.Chains, Feature.Exchanges);
         Imply(Feature.Alternates, Feature.Exchanges);
+        Imply(Feature.Hashes, Feature.Exchanges);
         Imply(Feature.ChangingPrefetch, Feature.Prefetch);
+        Imply(Feature.MixedPrefetch, Feature.Consumers);
         foreach (Feature feature in (Feature[])[Feature.CompetingConsumers, Feature.ConsumerPriorities, Feature.SingleActive])
         {
             Imply(feature, Feature.Consumers);
@@ -65,11 +71,21 @@ internal sealed partial class Generator
         Imply(Feature.Prefetch, Feature.Consumers);
         _channels = Pick<int[]>([1], [1, 2], [1, 3], [1, 2, 3]);
         _prefetch = Pick(1, 1, 2, 3);
-        _quorumPercent = Has(Feature.Strategy) || Has(Feature.DeliveryLimit) ? Pick(100, 60) : Pick(0, 0, 0, 0, 100, 50);
+        _quorumPercent = Has(Feature.Strategy) || Has(Feature.DeliveryLimit) ? Pick(100, 60)
+            : Has(Feature.Priorities) ? 0 : Pick(0, 0, 0, 0, 100, 50);
     }
 
     /// <summary>Generates a program. The same seed always gives the same program.</summary>
-    public static Recording Generate(int seed) => new($"{seed}", new Generator(seed).Build(), []);
+    public static Recording Generate(int seed) => new($"{seed}", WithoutQuorumPriorities(new Generator(seed).Build()), []);
+
+    /// <summary>
+    /// Removes all priorities from a program that declares a quorum queue, because RaftMQ has the priorities of RabbitMQ 4.3. Any
+    /// message may reach that queue, for example as a dead letter. No message is routed to the queues of invalid requests.
+    /// </summary>
+    private static List<Method> WithoutQuorumPriorities(List<Method> steps) =>
+        steps.Exists(step => step.DeclaresQuorumQueue && !step.Queue.StartsWith("odd", StringComparison.Ordinal))
+            ? steps.ConvertAll(step => step.Name == "basic.publish" ? step.With(step.Fields.Without("priority")) : step)
+            : steps;
 
     private static int PercentOf(Feature feature) => feature switch
     {
@@ -123,6 +139,8 @@ internal sealed partial class Generator
         (Has(Feature.Consumers) ? 3 : 10, Get),
         (_holders.Count > 0 ? 18 : 0, Settle),
         (Weight(Feature.Consumers, _consumers.Count == 0 ? 16 : 6), Consume),
+        (Weight(Feature.MixedPrefetch, _consumers.Count < 2 ? 40 : 2), ConsumeWithOwnPrefetch),
+        (Weight(Feature.MixedPrefetch, 10), Fill),
         (_consumers.Count > 0 ? 3 : 0, Cancel),
         (Weight(Feature.ChangingPrefetch, 4), ChangePrefetch),
         (Weight(Feature.Recover, _holders.Count > 0 ? 4 : 0), () => Add(Pick(_holders), "basic.recover requeue")),
@@ -134,6 +152,7 @@ internal sealed partial class Generator
         (Weight(Feature.Policies, 4), () => ChangePolicy(Places.Policy)),
         (Weight(Feature.OperatorPolicies, 4), () => ChangePolicy(Places.OperatorPolicy)),
         (Weight(Feature.Mistakes, 10), MakeMistake),
+        (Weight(Feature.Hashes, 2 + Weight(Feature.Mistakes, 5)), MakeHashMistake),
     ];
 
     /// <summary>Adds the steps that set up a new channel: transactions or confirms, and the prefetch.</summary>
@@ -210,7 +229,7 @@ internal sealed partial class Generator
             $"basic.publish {route} body=m{++_messages} {size}",
             Maybe(Feature.Mandatory, 70, "mandatory"),
             Maybe(Feature.Bursts, 40, $"copies={Word("2 3 5")}"),
-            Maybe(Feature.Priorities, 80, $"priority={Word("0 1 2 3 4 5 9 16 17 200 255")}"),
+            Maybe(Feature.Priorities, 80, $"priority={Word("0 1 2 3 4 5 9 16 17 31 200 255")}"),
             Maybe(Feature.Times, 30, $"expiration=\"{Word($"0 {Setting.ShortTimeMs} 3600000")}\""),
             Maybe(Feature.Properties, 60, $"delivery-mode={Word("1 2 2")}"),
             Maybe(Feature.Properties, 50, Pick(
@@ -221,7 +240,7 @@ internal sealed partial class Generator
 
     private string[] MessageHeaders() =>
     [
-        _exchanges.Exists(exchange => exchange.Fields.Text("type") == "headers") ? AnyHeaders() : "",
+        _exchanges.Exists(exchange => exchange.Fields.Text("type") == "headers" || IsHash(exchange)) ? AnyHeaders() : "",
         Maybe(Feature.CarbonCopies, 50, $"CC=[{Pick(AnyKey(), AnyQueue())} {Maybe(40, AnyQueue())}]"),
         Maybe(Feature.CarbonCopies, 40, $"BCC=[{Pick(AnyKey(), AnyQueue(), "")} {Maybe(30, Pick(AnyKey(), "1"))}]"),
         Maybe(Feature.Properties, 35, Pick(
@@ -258,6 +277,17 @@ internal sealed partial class Generator
             Maybe(Feature.Lifetimes, 20, "exclusive"),
             Maybe(Feature.Inert, 30, Pick("no-local", "arguments={x-unknown=1}", "arguments={x-cancel-on-ha-failover}")),
             Maybe(Feature.ConsumerPriorities, 85, $"arguments={{x-priority={Word("-200 -1 0 1 2:I 5:b 200 300 70000")}}}")));
+        _consumers.Add((channel, tag, queue));
+        _holders.Add(channel);
+    }
+
+    /// <summary>Adds a consumer to the channel of the last consumer. <c>basic.qos</c> holds only for later consumers.</summary>
+    private void ConsumeWithOwnPrefetch()
+    {
+        int channel = _consumers.Count > 0 ? _consumers[^1].Channel : Pick(_channels);
+        (string queue, string tag) = (AnyQueue(), $"c{_steps.Count}");
+        Add(channel, $"basic.qos prefetch-count={Word("0 1 1 2 2 3")}");
+        Add(channel, $"basic.consume queue={queue} consumer-tag={tag}");
         _consumers.Add((channel, tag, queue));
         _holders.Add(channel);
     }

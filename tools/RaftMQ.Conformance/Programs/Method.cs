@@ -13,6 +13,12 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     /// <summary>The name of the step that lists the queues with the management API, and of its event for each queue.</summary>
     public const string QueueList = "queue.list";
 
+    /// <summary>
+    /// The beginning of the names of the queues among which a hash exchange chooses. The brokers have different hash functions,
+    /// so only the sum of these queues is observed, under this name.
+    /// </summary>
+    public const string Shards = "shard";
+
     private string? _text;
 
     public bool ChangesPolicy => Channel == 0 && Name != QueueList;
@@ -22,6 +28,8 @@ internal sealed record Method(int Channel, string Name, Table Fields)
     public bool IsStreamDelivery => IsDelivery && Headers.ContainsKey("x-stream-offset");
 
     public bool DeclaresStream => Arguments.Text("x-queue-type") == "stream";
+
+    public bool DeclaresQuorumQueue => Arguments.Text("x-queue-type") == "quorum";
 
     public bool IsClose => Name is "channel.close" or "connection.close" or "socket.kill";
 

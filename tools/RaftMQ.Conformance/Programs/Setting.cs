@@ -67,7 +67,7 @@ internal sealed record Setting(string Key, Feature Feature, Places Places, strin
     [
         .. new (string Key, string Valid, string Odd)[]
         {
-            ("max-age", "1Y 1M 7D 1h 60m 3600s", "0s 1d 1.5h \"5\" 5 20Y soon"),
+            ("max-age", "20Y 1Y 1M 7D 1h 60m 3600s", "0s 1d 1.5h \"5\" 5 20Y soon"),
             ("max-length-bytes", "20000000000 100000000:I", OddCounts),
             ("stream-max-segment-size-bytes", "100000000 3000000000", "-1 3000000001 two"),
             ("stream-filter-size-bytes", "16 32:b 255", "15 256 two"),

@@ -12,6 +12,8 @@ internal static class ExchangeMix
     private static readonly string[] _keys = ["a", "a.b", "b"];
     private static readonly string[] _patterns = ["#", "a.*", "*", "a.b", "b"];
 
+    private static readonly string[] _weights = ["1", "2", "5"];
+
     private static readonly FieldTable[] _headers =
     [
         FieldTable.Of([new("a", 1L)]),
@@ -30,7 +32,10 @@ internal static class ExchangeMix
     public static Bind DrawBinding(RandomSource random, QueueName queue)
     {
         Utf8Text exchange = DrawExchange(random);
-        return new Bind(queue.VirtualHost, exchange, new Utf8Text(queue.Utf8), Utf8Text.Of(random.OneOf<string>(_patterns)))
+
+        // Only x and y can be hash exchanges.
+        string key = random.OneOf<string>(exchange.Bytes.Length == 1 && random.Percent(60) ? _weights : _patterns);
+        return new Bind(queue.VirtualHost, exchange, new Utf8Text(queue.Utf8), Utf8Text.Of(key))
         {
             Arguments = exchange == Utf8Text.Of("amq.headers") || random.Percent(10) ? DrawHeaders(random) : default,
             Removes = random.Percent(20),
@@ -53,5 +58,6 @@ internal static class ExchangeMix
         {
             AutoDelete = random.Percent(20),
             Alternate = random.Percent(20) ? DrawExchange(random) : default,
+            Arguments = random.Percent(50) ? FieldTable.Of([new(HashKey.HeaderArgument, "a")]) : default,
         };
 }

@@ -26,6 +26,15 @@ internal enum HostileShape
 
     /// <summary>Many topic patterns full of wildcards, and routing keys with many words.</summary>
     Wildcards,
+
+    /// <summary>
+    /// Many bindings of a consistent-hash exchange that hashes a long header, so no route is cached. A deleted queue has left its
+    /// bindings among them.
+    /// </summary>
+    ConsistentHash,
+
+    /// <summary>Like <see cref="ConsistentHash"/>, with a modulus-hash exchange, which hashes the routing key.</summary>
+    ModulusHash,
 }
 
 /// <summary>
@@ -70,6 +79,9 @@ internal sealed class HostileTopology
             case HostileShape.Wildcards:
                 AddWildcards(size);
                 break;
+            case HostileShape.ConsistentHash or HostileShape.ModulusHash:
+                _properties = AddHashes(size);
+                break;
         }
     }
 
@@ -78,7 +90,8 @@ internal sealed class HostileTopology
     /// <summary>The operations that build the topology, in order. Each operation is idempotent.</summary>
     public IReadOnlyList<IOperation> Declarations => _declarations;
 
-    public IEnumerable<QueueName> Queues => _declarations.OfType<DeclareQueue>().Select(declare => declare.Queue);
+    public IEnumerable<QueueName> Queues => _declarations.OfType<DeclareQueue>().Select(declare => declare.Queue)
+        .Except(_declarations.OfType<DeleteQueue>().Select(delete => delete.Queue));
 
     public Publish NextPublish(ReadOnlyMemory<byte> body)
     {
@@ -153,6 +166,32 @@ internal sealed class HostileTopology
         {
             AddBinding(0, queue, $"#.{Words("#", "*", "a", "b")}.#");
         }
+    }
+
+    /// <returns>The properties of a message with the hashed header.</returns>
+    private byte[] AddHashes(int size)
+    {
+        ExchangeType type = Shape == HostileShape.ConsistentHash ? ExchangeType.ConsistentHash : ExchangeType.ModulusHash;
+        var settings = new ExchangeSettings(type) { Arguments = FieldTable.Of([new(HashKey.HeaderArgument, "h")]) };
+        _declarations.Add(new DeclareExchange(_host, Utf8Text.Of(Entrance), settings));
+
+        // In a large topology, these bindings are too large for one request to remove, and have most of the weight.
+        FieldTable large = FieldTable.Of([new("h", new string('x', Math.Min(5 * size, 15_000)))]);
+        string deleted = AddQueue("h-deleted", QueueSettings.Default);
+        for (int i = 0; i <= size / 30; i++)
+        {
+            AddBinding(0, deleted, $"{HashWeight.Max - i}", large);
+        }
+
+        for (int i = 0; i <= size / 3; i++)
+        {
+            string queue = AddQueue($"h{i}", QueueSettings.Default);
+            AddBinding(0, queue, "1");
+            AddBinding(0, queue, "2");
+        }
+
+        _declarations.Add(new DeleteQueue(QueueName.Of(deleted, _host)));
+        return new MessageProperties { Headers = large }.Encode();
     }
 
     /// <summary>Returns a routing key or pattern of random words. A larger topology gets more words, up to 14.</summary>

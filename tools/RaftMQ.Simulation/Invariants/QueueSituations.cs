@@ -78,6 +78,7 @@ internal sealed class QueueSituations(SituationCounts situations, CommittedLog c
                 ExchangeType? type = machine.FindExchange(publish.VirtualHost, new Utf8Text(exchange))?.Settings.Type;
                 situations.CountIf(type == ExchangeType.Direct, Situation.RoutedByKey);
                 situations.CountIf(type == ExchangeType.Headers, Situation.RoutedByHeaders);
+                situations.CountIf(type is ExchangeType.ConsistentHash or ExchangeType.ModulusHash, Situation.RoutedByHash);
                 break;
             case RouteDeadLetters:
                 situations.Count(Situation.DeadLetterHeadersRead);

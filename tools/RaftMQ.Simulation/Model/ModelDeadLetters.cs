@@ -167,8 +167,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         };
         FieldTable own = ModelPatterns.HeadersIn(properties ?? default);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(origin.RoutingKey, origin.HasMoreKeys ? own : default);
-        (ModelQueue[] queues, bool hasReadHeaders) =
-            engine.Exchanges.Route(queue.Name.VirtualHost, to.Exchange, keys, FieldTable.Join([.. DeathHeaders(origin), .. own]));
+        (ModelQueue[] queues, bool hasReadHeaders) = engine.Exchanges.Route(
+            queue.Name.VirtualHost, to.Exchange, keys, FieldTable.Join([.. DeathHeaders(origin), .. own]), properties ?? default);
         bool hasExchange = to.Exchange.IsEmpty || engine.Exchanges.Find(queue.Name.VirtualHost, to.Exchange) is not null;
         return origin.Deaths.Count > MaxDeaths ? TooManyDeaths
             : properties is null && (hasReadHeaders || (hasExchange && origin.HasMoreKeys)) ? NoHeaders

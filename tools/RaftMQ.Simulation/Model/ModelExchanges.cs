@@ -42,15 +42,17 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <param name="headers">
     /// The headers of the message. A dead letter's own headers are missing until its properties are loaded.
     /// </param>
+    /// <param name="properties">The properties of the message, for an exchange that hashes one of them.</param>
     public (ModelQueue[] Queues, bool HasReadHeaders) Route(
-        uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers)
+        uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers, ReadOnlyMemory<byte> properties)
     {
         var passed = new List<ModelExchange>();
         Utf8Text[] names = exchange.IsEmpty ? keys : [];
         HashSet<ModelQueue> queues = [.. names.Select(key => engine.Find(new(key.Bytes, virtualHost))).OfType<ModelQueue>()];
         Pass(Find(virtualHost, exchange));
         bool hasReadHeaders = passed.Where(each => each.Settings.Type == ExchangeType.Headers)
-            .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders);
+            .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders)
+            || passed.Exists(each => ModelHashes.ReadsProperties(each.Settings) && BindingsFrom(each).Any());
         return ([.. queues.OrderBy(queue => queue.Id)], hasReadHeaders);
 
         void Pass(ModelExchange? through)
@@ -61,8 +63,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
             }
 
             passed.Add(through);
-            BindingInfo[] matching = [.. BindingsFrom(through)
-                .Where(binding => keys.Any(key => ModelPatterns.Matches(binding, through.Settings.Type, key, headers)))];
+            BindingInfo[] matching = Matching(through, keys, headers, properties);
             foreach (BindingInfo binding in matching)
             {
                 if (binding.ToExchange)
@@ -223,7 +224,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
         RequestResult refused = refusal != Refusal.None ? new RequestResult { Refusal = refusal }
             : existing is not null || bind.Removes ? default
             : engine.Shared.Check(
-                bind.VirtualHost, Resource.Bindings, WeightOf(bind.VirtualHost, bind.Exchange, bind.RoutingKey));
+                bind.VirtualHost, Resource.Bindings, AmountOf(bind.VirtualHost, bind.Exchange, bind.RoutingKey));
+        if (refusal is Refusal.None or Refusal.Locked && !bind.Removes && !ModelHashes.IsWeight(bind.RoutingKey)
+            && Find(bind.VirtualHost, bind.Exchange)!.Settings.Type == ExchangeType.ConsistentHash)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidWeight };
+        }
+
         if (refused.Refusal != Refusal.None)
         {
             return refused;
@@ -245,10 +252,10 @@ internal sealed class ModelExchanges(ModelEngine engine)
     }
 
     /// <summary>
-    /// The weight of a binding towards the limit on bindings. For a topic exchange, the weight is one for every 16 words of the
-    /// routing key, rounded up. For other exchanges, the weight is one.
+    /// What a binding counts towards the limit on bindings. For a topic exchange, the amount is one for every 16 words of the
+    /// routing key, rounded up. For other exchanges, the amount is one.
     /// </summary>
-    public long WeightOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
+    public long AmountOf(uint virtualHost, Utf8Text exchange, Utf8Text routingKey) =>
         Find(virtualHost, exchange)!.Settings.Type == ExchangeType.Topic ? (routingKey.Bytes.Span.Count((byte)'.') / 16) + 1 : 1;
 
     /// <summary>Removes the bindings of a queue that is deleted.</summary>
@@ -263,6 +270,23 @@ internal sealed class ModelExchanges(ModelEngine engine)
             virtualHost, Utf8Text.Of(exchange.Name), new ExchangeSettings(exchange.Type) { Durable = true }));
 
     private static bool IsValid(Utf8Text name) => new QueueName(name.Bytes).IsValid;
+
+    private BindingInfo[] Matching(ModelExchange through, Utf8Text[] keys, FieldTable headers, ReadOnlyMemory<byte> properties)
+    {
+        BindingInfo[] all = [.. BindingsFrom(through)];
+        ExchangeType type = through.Settings.Type;
+        if (!ModelHashes.IsHash(through.Settings))
+        {
+            return [.. all.Where(binding => keys.Any(key => ModelPatterns.Matches(binding, type, key, headers)))];
+        }
+
+        if (all.DistinctBy(binding => binding.Target).Count() > 1)
+        {
+            engine.Record($"chooses by {type}{(ModelHashes.ReadsProperties(through.Settings) ? " with properties" : "")}");
+        }
+
+        return all.Length == 0 ? [] : [ModelHashes.Choose(through.Settings, all, keys[0], headers, properties)];
+    }
 
     /// <summary>Deletes an exchange. Returns the number of removed bindings from and to the exchange.</summary>
     private int Delete(ModelExchange exchange)

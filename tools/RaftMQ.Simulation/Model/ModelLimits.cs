@@ -13,7 +13,7 @@ internal sealed class ModelLimits(ModelEngine engine)
         Resource.Queues => engine.Queues.Select(queue => (queue.Name.VirtualHost, 1L)),
         Resource.Exchanges => engine.Exchanges.All.Where(each => !each.IsPredefined).Select(each => (each.VirtualHost, 1L)),
         Resource.Bindings => engine.Exchanges.Bindings.Select(binding =>
-            (binding.VirtualHost, engine.Exchanges.WeightOf(binding.VirtualHost, binding.Exchange, binding.RoutingKey))),
+            (binding.VirtualHost, engine.Exchanges.AmountOf(binding.VirtualHost, binding.Exchange, binding.RoutingKey))),
         Resource.Consumers => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Consumers.Count)),
         Resource.Messages => Messages.Select(each => (each.VirtualHost, 1L)),
         Resource.Bytes => Messages.DistinctBy(each => each.Message.Id)

@@ -192,6 +192,6 @@ internal sealed class ModelPublishing(ModelEngine engine)
         MessageContent content = publish.Content;
         FieldTable headers = ModelPatterns.HeadersIn(content.Properties);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(new Utf8Text(content.RoutingKey), publish.HasMoreKeys ? headers : default);
-        return engine.Exchanges.Route(publish.VirtualHost, new Utf8Text(content.Exchange), keys, headers).Queues;
+        return engine.Exchanges.Route(publish.VirtualHost, new(content.Exchange), keys, headers, content.Properties).Queues;
     }
 }

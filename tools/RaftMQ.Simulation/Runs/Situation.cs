@@ -283,6 +283,9 @@ public enum Situation
     /// <summary>A headers exchange routed a message to a queue.</summary>
     RoutedByHeaders,
 
+    /// <summary>A hash exchange routed a message to a queue.</summary>
+    RoutedByHash,
+
     /// <summary>A leader read the headers of dead letters from its log, and proposed an entry with these headers.</summary>
     DeadLetterHeadersRead,
 

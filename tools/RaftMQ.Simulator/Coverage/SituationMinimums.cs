@@ -100,6 +100,7 @@ internal static class SituationMinimums
         new(Situation.DeliveredInVirtualHost, "delivery in another virtual host", Usual),
         new(Situation.RoutedByKey, "message routed by a direct exchange", Usual),
         new(Situation.RoutedByHeaders, "message routed by a headers exchange", Usual),
+        new(Situation.RoutedByHash, "message routed by a hash exchange", Usual),
         new(Situation.DeadLetterHeadersRead, "headers of dead letters read by a leader", Usual),
         new(Situation.IdleCluster, "idle cluster with slow ticks", Usual),
         new(Situation.RedeliveredBeforeBlocked, "redelivery before blocked messages", Usual),

@@ -229,7 +229,7 @@ internal sealed class TopologyReader
             item, isFirst,
             ExchangeArguments.Difference(current, settings) is var (field, wanted, present)
                 ? $"{field} is {present}, not {wanted}"
-                : AreEqual(ExchangeArguments.ArgumentsOf(current), settings.Arguments) ? null
+                : AreEqual(current.Arguments, settings.Arguments) ? null
                 : "it has other arguments");
     }
 
@@ -251,9 +251,9 @@ internal sealed class TopologyReader
         (string type, FieldTable arguments) = (fields.Required("type"), fields.Table("arguments"));
         ManagementFields written = arguments.IsEmpty ? default : fields.Object("arguments");
         string? routing = type == "x-delayed-message" ? written.Text("x-delayed-type") : type;
-        if (routing?.StartsWith("x-", StringComparison.Ordinal) == true)
+        if (routing?.StartsWith("x-", StringComparison.Ordinal) == true && !ExchangeArguments.Types.Contains(routing))
         {
-            Notes.Unsupported(item, $"the type {routing} is not supported; use direct, fanout, topic or headers");
+            Notes.Unsupported(item, $"the type {routing} is not supported; {ExchangeArguments.TypeAdvice}");
             return null;
         }
 
@@ -263,7 +263,8 @@ internal sealed class TopologyReader
             AutoDelete = fields.OptionalFlag("auto_delete") ?? false,
             IsInternal = fields.OptionalFlag("internal") ?? false,
         };
-        if (written.Names().Except(_exchangeArguments).ToArray() is [_, ..] idle)
+        string[] ofType = settings.Type == ExchangeType.ConsistentHash ? [HashKey.HeaderArgument, HashKey.PropertyArgument] : [];
+        if (written.Names().Except(_exchangeArguments).Except(ofType).ToArray() is [_, ..] idle)
         {
             Notes.Warn(item, $"no effect: {string.Join(", ", idle)}");
         }
@@ -296,6 +297,11 @@ internal sealed class TopologyReader
         if (type == ExchangeType.Headers && BindingArguments.HasInvalidMatch(binding))
         {
             throw ImportPlan.Invalid(BindingArguments.InvalidMatch);
+        }
+
+        if (!HashWeight.IsAllowed(type, binding.RoutingKey))
+        {
+            throw new ProblemException(BindingArguments.InvalidWeight);
         }
 
         Notes.Count(item);

@@ -16,7 +16,10 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
 
     /// <summary>The plugins whose main functions are part of RaftMQ.</summary>
     private static readonly string[] BuiltInPlugins =
-        ["rabbitmq_management", "rabbitmq_management_agent", "rabbitmq_web_dispatch", "rabbitmq_delayed_message_exchange"];
+    [
+        "rabbitmq_management", "rabbitmq_management_agent", "rabbitmq_web_dispatch", "rabbitmq_delayed_message_exchange",
+        "rabbitmq_consistent_hash_exchange",
+    ];
 
     private readonly OrderedDictionary<string, string> _keys = [];
 

@@ -135,11 +135,10 @@ public sealed class StreamConsumerTests : ChannelTest
     }
 
     [Fact]
-    public async Task An_age_or_a_start_that_cannot_be_stored_is_refused_and_not_cut()
+    public async Task A_start_that_cannot_be_stored_is_refused_and_not_cut()
     {
         await AppendAsync(5);
 
-        (await RefusalAsync(DeclareAsync("t", ("x-queue-type", "stream"), ("x-max-age", "11Y")))).ShouldMatch("^406 .*10Y");
         (await RefusalAsync(ConsumeAsync("s", "c", ("x-stream-offset", 6), _named))).ShouldMatch("^406 .*0 to 5");
     }
 

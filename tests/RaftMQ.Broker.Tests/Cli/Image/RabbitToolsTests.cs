@@ -142,6 +142,7 @@ public sealed class RabbitToolsTests : IDisposable
 
         (await RunAsync("rabbitmq-plugins enable --offline rabbitmq_management rabbitmq_delayed_message_exchange"))
             .ShouldContain("rabbitmq_delayed_message_exchange is built in");
+        (await RunAsync("rabbitmq-plugins enable rabbitmq_consistent_hash_exchange")).ShouldContain("x-consistent-hash");
     }
 
     [Fact]

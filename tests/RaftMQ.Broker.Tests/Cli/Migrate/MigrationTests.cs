@@ -126,6 +126,20 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_command_warns_of_each_hash_exchange()
+    {
+        await _source.SendAsync("PUT", "api/exchanges/%2F/c", """{"type":"x-consistent-hash"}""");
+        await _source.SendAsync("PUT", "api/exchanges/%2F/f", """{"type":"fanout"}""");
+        await _source.SendAsync(
+            "PUT", "api/exchanges/%2F/m", """{"type":"x-delayed-message","arguments":{"x-delayed-type":"x-modulus-hash"}}""");
+
+        MigrationReport report = await RunAsync();
+
+        report.Definitions.Warnings.Where(note => note.Text.Contains("empty its queues", StringComparison.Ordinal))
+            .Select(note => note.Name).ShouldBe(["c", "m"], ignoreOrder: true);
+    }
+
+    [Fact]
     public async Task A_repeated_command_does_not_lower_a_limit_that_was_raised_at_the_target()
     {
         await _source.SendAsync("PUT", "api/policies/%2F/short", """{"pattern":"jobs","definition":{"max-length":2}}""");

@@ -10,10 +10,15 @@ const TYPES = {
     direct: 'direct: the routing key is equal',
     fanout: 'fanout: every bound queue',
     headers: 'headers: the headers match',
+    'consistent-hash': 'consistent-hash: one queue for each key, by weight',
+    'modulus-hash': 'modulus-hash: one queue for each routing key',
 };
 
-const settingsOf = ({ type, alternateExchange, autoDelete, internal }) =>
-    ({ type, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined });
+const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 'Correlation id', timestamp: 'Timestamp' };
+
+const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDelete, internal }) => ({
+    type, hashHeader, hashProperty, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined,
+});
 
 export const createExchange = () => ({
     title: 'Create an exchange',
@@ -22,6 +27,8 @@ export const createExchange = () => ({
         { id: 'name', label: 'Name', isRequired: true, isWide: true },
         { id: 'type', label: 'Type', options: TYPES, isWide: true },
         { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
+        { id: 'hashHeader', label: 'Hashed header', hint: 'For consistent-hash.', isAdvanced: true },
+        { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
         { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
         { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
     ],
@@ -56,7 +63,12 @@ export const bind = known => ({
     fields: [
         { id: 'exchange', label: 'Exchange', value: known.exchange, isRequired: true },
         { id: 'target', label: 'Queue', value: known.queue, isRequired: true },
-        { id: 'routingKey', label: 'Routing key', hint: 'For a topic, * is one word and # is any number.', isWide: true },
+        {
+            id: 'routingKey',
+            label: 'Routing key',
+            hint: 'For a topic, * is one word and # is any number. For consistent-hash, a weight such as 1.',
+            isWide: true,
+        },
         { id: 'toExchange', label: 'The target is an exchange', kind: 'flag', isAdvanced: true },
         { id: 'match', label: 'Headers that must match', options: { all: 'All', any: 'Any' }, isAdvanced: true },
         { ...headersField, isAdvanced: true },

@@ -2,7 +2,7 @@ import { bind, deleteExchange } from '../actions/exchanges.js';
 import { headersField, publishToExchange } from '../actions/messages.js';
 import { ActionButton } from '../components/action.js';
 import { Bindings } from '../components/bindings.js';
-import { Fields, initialInputs, valuesIn } from '../components/fields.js';
+import { Fields, initialInputs, valuesIn, valuesOf } from '../components/fields.js';
 import { Card, ExchangeLink, Facts, Failure, Heading, Loaded, QueueLink } from '../components/parts.js';
 import { Pager, useListParameters } from '../components/table.js';
 import { inHost, path, send } from '../lib/api.js';
@@ -14,6 +14,12 @@ import { link, route } from '../lib/route.js';
 const ROUTE_FIELDS = [
     { id: 'routingKey', label: 'Routing key', isWide: true },
     { ...headersField, hint: `${headersField.hint} 7 is a number, and "7" is a text.` },
+];
+
+const PROPERTY_FIELDS = [
+    { id: 'messageId', label: 'Message id', property: 'message_id', isWide: true },
+    { id: 'correlationId', label: 'Correlation id', property: 'correlation_id', isWide: true },
+    { id: 'timestamp', label: 'Timestamp', property: 'timestamp', kind: 'number', hint: 'Seconds since 1970.', isWide: true },
 ];
 
 export function ExchangePage() {
@@ -28,12 +34,14 @@ export function ExchangePage() {
                 <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
         <//>
         <${Loaded} resource=${resource}>
-            ${({ type, alternateExchange, internal, autoDelete }) => html`
+            ${({ type, hashHeader, hashProperty, alternateExchange, internal, autoDelete }) => html`
                 <div class="pair">
-                    <${RouteTest} name=${name} />
+                    <${RouteTest} name=${name} hashProperty=${hashProperty} />
                     <${Card} title="Settings">
                         <${Facts} facts=${[
                             ['Type', type],
+                            ['Hashed header', hashHeader],
+                            ['Hashed property', hashProperty],
                             ['Alternate', alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
                             ['Only for other exchanges', internal ? 'yes' : 'no'],
                             ['Delete with its last binding', autoDelete ? 'yes' : 'no'],
@@ -59,12 +67,13 @@ function ExchangeBindings({ name }) {
         <//>`;
 }
 
-function RouteTest({ name }) {
-    const [inputs, setInputs] = useState(initialInputs(ROUTE_FIELDS));
+function RouteTest({ name, hashProperty }) {
+    const hashed = PROPERTY_FIELDS.filter(field => field.property === hashProperty);
+    const [inputs, setInputs] = useState(initialInputs([...ROUTE_FIELDS, ...PROPERTY_FIELDS]));
     const [result, setResult] = useState({});
     async function find(event) {
         event.preventDefault();
-        const body = { routingKey: inputs.routingKey, headers: valuesIn(inputs.headers) };
+        const body = { routingKey: inputs.routingKey, headers: valuesIn(inputs.headers), ...valuesOf(hashed, inputs) };
         const request = { method: 'POST', path: inHost(path`/v1/exchanges/${name}/route`), body };
         setResult({ ...await send(request).catch(failure => ({ error: failure })), inputs });
     }
@@ -73,7 +82,7 @@ function RouteTest({ name }) {
     return html`
         <${Card} title="Where would this go?" hint="Nothing is published.">
             <form class="inline" onSubmit=${find}>
-                <${Fields} fields=${ROUTE_FIELDS} inputs=${inputs} onChange=${setInputs} />
+                <${Fields} fields=${[...ROUTE_FIELDS, ...hashed]} inputs=${inputs} onChange=${setInputs} />
                 <div><button>Find queues</button></div>
                 <div role="status">
                     ${error && html`<${Failure} error=${error} />`}

@@ -21,8 +21,8 @@ public sealed class DefinitionImportTests : IAsyncLifetime
          "policies":[{"name":"link","pattern":"","definition":{"federation-upstream-set":"all"}},
                      {"name":"both","pattern":"","definition":{"federation-upstream":"a","max-length":3}}],
          "queues":[{"name":"log","arguments":{"x-queue-type":"rabbit_mqtt_qos0_queue"}},{"name":"jobs"}],
-         "exchanges":[{"name":"hash","type":"x-consistent-hash"}],
-         "bindings":[{"source":"amq.topic","destination":"log"},{"source":"hash","destination":"jobs"},
+         "exchanges":[{"name":"dice","type":"x-random"}],
+         "bindings":[{"source":"amq.topic","destination":"log"},{"source":"dice","destination":"jobs"},
                      {"source":"amq.rabbitmq.trace","destination":"jobs"},{"source":"amq.topic","destination":"jobs"}]}
         """;
 
@@ -149,6 +149,29 @@ public sealed class DefinitionImportTests : IAsyncLifetime
         JsonElement export = (await _service.Get(Path)).Json;
         (export.GetProperty("queues").GetArrayLength(), export.GetProperty("bindings").GetArrayLength()).ShouldBe((1, 1));
         (await _service.Post(Path + "?skip-unsupported=true", """{"queues":[{}]}""")).Status.ShouldBe(400);
+    }
+
+    [Fact]
+    public async Task Hash_exchanges_are_imported_and_exported_and_a_wrong_weight_refuses_the_file()
+    {
+        const string Hashes = """
+            {"queues":[{"name":"jobs"}],
+             "exchanges":[{"name":"c","type":"x-consistent-hash","arguments":{"hash-header":"h"}},
+                          {"name":"m","type":"x-modulus-hash","arguments":{"hash-header":"h"}}],
+             "bindings":[{"source":"c","destination":"jobs","routing_key":"7"},{"source":"m","destination":"jobs"}]}
+            """;
+
+        ReportOf(await _service.Post(Path, Hashes.Replace("7", "0", StringComparison.Ordinal)))
+            .Problems.ShouldHaveSingleItem().Text.ShouldContain("from 1 to 10000");
+        _service.Node.Submitted.Count.ShouldBe(0);
+        ImportReport report = ReportOf(await _service.Post(Path + "?report", Hashes));
+
+        report.Warnings.Select(note => $"{note.Name} {note.Text}").ShouldBe(["m no effect: hash-header"]);
+        JsonElement export = (await _service.Get(Path)).Json;
+        export.GetProperty("exchanges").EnumerateArray()
+            .Select(each => $"{each.GetProperty("type")} {each.GetProperty("arguments").GetProperty("hash-header")}")
+            .ShouldBe(["x-consistent-hash h", "x-modulus-hash h"], ignoreOrder: true);
+        export.GetProperty("bindings").GetArrayLength().ShouldBe(2);
     }
 
     [Fact]
