@@ -22,8 +22,10 @@ internal sealed partial class Generator
     /// <param name="beginning">The step with a target that the exchange gets if it has no binding yet.</param>
     private void BindToHashExchange(string beginning, string exchange)
     {
-        // A policy could limit the shards. An alias can stand for two queues, one after the other.
-        bool mayHaveShards = !Has(Feature.Policies) && !Has(Feature.OperatorPolicies);
+        // The sum would depend on the choice if a policy limits the shards, or if messages expire: only a head expires.
+        bool mayHaveShards = !Has(Feature.Policies) && !Has(Feature.OperatorPolicies) && !Has(Feature.Times);
+
+        // An alias can stand for two queues, one after the other.
         bool isAlias = _queues.Exists(queue => queue.Queue == "" && beginning.Contains(NameOf(queue), StringComparison.Ordinal));
         if (isAlias && !mayHaveShards)
         {
