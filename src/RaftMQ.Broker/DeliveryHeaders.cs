@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 
@@ -48,28 +47,12 @@ public static class DeliveryHeaders
         List<Field> kept = [.. own];
         kept.RemoveAll(header =>
             RoutingHeaders.IsHidden(header) || ours.Exists(other => other.Name.Span.SequenceEqual(header.Name.Span)));
-        FieldTable valid = FieldTable.Join([.. origin is { WasDelayed: true } ? kept.Select(NegateDelay) : kept, .. ours]);
+        FieldTable valid =
+            FieldTable.Join([.. origin is { WasDelayed: true } ? kept.Select(DelayHeader.Negated) : kept, .. ours]);
 
         // The published headers may end with bytes that this node cannot parse. Keep them: the consumer may know their field
         // types.
         return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
-    }
-
-    /// <summary>
-    /// Negates x-delay, as RabbitMQ's plugin does. Otherwise the message would be delayed again when a client publishes a copy. A
-    /// 32-bit integer keeps its type.
-    /// </summary>
-    private static Field NegateDelay(Field header)
-    {
-        if (PropertyRules.DelayMsOf(header) is not long delay)
-        {
-            return header;
-        }
-
-        byte[] negated = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(negated, -delay);
-        return header.Type == 'I' ? new Field(header.Name, 'I', negated.AsMemory(sizeof(int)))
-            : new Field(header.Name, 'l', negated);
     }
 
     private static FieldTable TableOf(Death death, MessageProperties published)

@@ -15,7 +15,7 @@ public static class ExchangeArguments
     /// <exception cref="ProblemException">The type is not known, or an argument is not allowed.</exception>
     public static ExchangeSettings Read(string type, FieldTable arguments)
     {
-        // Every exchange type can obey the header x-delay. So a delayed-message exchange is an ordinary exchange with a flag.
+        // A delayed exchange routes as an exchange of any other type does, so it is such an exchange with a flag.
         string routing = type == Delayed ? QueueArguments.Find(arguments, "x-delayed-type")?.ToObject() as string ?? "" : type;
         var settings = new ExchangeSettings(routing switch
         {
@@ -50,7 +50,7 @@ public static class ExchangeArguments
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =
         [
-            ("type", settings => current.Durable is null ? NameOf(settings.Type) : TypeOf(settings)),
+            ("type", settings => TypeOf(settings)),
             ("durable", settings => settings.Durable ?? received.Durable),
             ("auto_delete", settings => settings.AutoDelete),
             ("internal", settings => settings.IsInternal),
@@ -73,10 +73,15 @@ public static class ExchangeArguments
     /// The arguments as the client wrote them. An exchange that was created through <c>/v1</c> has no arguments, so they are
     /// built from its settings.
     /// </summary>
-    public static FieldTable ArgumentsOf(in ExchangeSettings settings) =>
-        settings is { Arguments.IsEmpty: true, Alternate.IsEmpty: false }
-            ? FieldTable.Of([new(Alternate, settings.Alternate.ToString())])
-            : settings.Arguments;
+    public static FieldTable ArgumentsOf(in ExchangeSettings settings)
+    {
+        KeyValuePair<string, object?>[] built =
+        [
+            new(Alternate, settings.Alternate.IsEmpty ? null : $"{settings.Alternate}"),
+            new("x-delayed-type", settings.IsDelayed ? NameOf(settings.Type) : null),
+        ];
+        return settings.Arguments.IsEmpty ? FieldTable.Of(built.Where(each => each.Value is not null)) : settings.Arguments;
+    }
 
     /// <summary>The AMQP name of a type, for example <c>fanout</c>.</summary>
     public static string NameOf(ExchangeType type) => type.ToString().ToLowerInvariant();

@@ -13,7 +13,7 @@ public static class PropertyRules
     public static ReadOnlySpan<byte> DeduplicationHeader => "x-deduplication-header"u8;
 
     /// <summary>
-    /// Applies AMQP properties to a message: priority, time to live, delay, deduplication id, and routing by CC and BCC.
+    /// Applies AMQP properties to a message: priority, time to live, deduplication id, and routing by CC and BCC.
     /// </summary>
     /// <exception cref="ProblemException">The expiration is invalid, or CC or BCC is not a list.</exception>
     public static NewMessage Apply(NewMessage publish, MessageProperties properties)
@@ -27,10 +27,6 @@ public static class PropertyRules
                 publish = header.Type == 'A' ? publish with { HasMoreKeys = true }
                     : throw Refused($"invalid message: the header {new Utf8Text(header.Name)} is no list", "use a list of texts");
             }
-            else if (DelayMsOf(header) is long delayMs)
-            {
-                publish = publish with { DelayMs = delayMs, IsDelayByExchange = true };
-            }
             else if (name.SequenceEqual(DeduplicationHeader))
             {
                 publish =
@@ -39,23 +35,6 @@ public static class PropertyRules
         }
 
         return publish;
-    }
-
-    /// <summary>
-    /// The delay that a header <c>x-delay</c> asks for; null for any other header. As in RabbitMQ's plugin, the value may be
-    /// an integer, a fraction or digits in a string, and a value outside the range means no delay.
-    /// </summary>
-    internal static long? DelayMsOf(Field header)
-    {
-        long delayMs = !header.Name.Span.SequenceEqual("x-delay"u8) ? 0 : header.ToObject() switch
-        {
-            long whole => whole,
-            double fraction => (long)fraction,
-            string text when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long whole) =>
-                whole,
-            _ => 0,
-        };
-        return delayMs is > 0 and <= EngineLimits.MaxDelayMs ? delayMs : null;
     }
 
     private static long? TimeToLiveOf(string? expiration) => expiration is null ? null

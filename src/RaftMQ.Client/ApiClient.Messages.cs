@@ -65,13 +65,29 @@ internal sealed partial class ApiClient
                 + $"&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"),
             cancellation);
 
+    /// <summary>Reads the messages of a delayed exchange that are due first. The exchange does not change.</summary>
+    public Task<ApiReply<PeekResponse>> PeekExchangeAsync(
+        string exchange, int limit, int maxBodyBytes, string? search, CancellationToken cancellation) =>
+        SendAsync<PeekResponse>(
+            new(
+                HttpMethod.Get,
+                $"{Destination.Exchange(exchange).Path}?limit={limit}"
+                + $"&maxBodyBytes={maxBodyBytes}{(search is null ? "" : $"&search={Uri.EscapeDataString(search)}")}"),
+            cancellation);
+
     /// <summary>Reads one message with its whole payload, and changes nothing.</summary>
-    public Task<ApiReply<PeekResponse>> GetMessageAsync(string queue, string handle, CancellationToken cancellation) =>
-        SendAsync<PeekResponse>(new(HttpMethod.Get, PathOfMessage(queue, handle)), cancellation);
+    public Task<ApiReply<PeekResponse>> GetMessageAsync(Destination place, string handle, CancellationToken cancellation) =>
+        SendAsync<PeekResponse>(new(HttpMethod.Get, PathOfMessage(place, handle)), cancellation);
 
     /// <summary>Deletes a message that no consumer holds.</summary>
-    public Task<ApiReply<EmptyResponse>> DeleteMessageAsync(string queue, string handle, CancellationToken cancellation) =>
-        SendAsync<EmptyResponse>(new(HttpMethod.Delete, PathOfMessage(queue, handle)) { Key = NewKey() }, cancellation);
+    public Task<ApiReply<EmptyResponse>> DeleteMessageAsync(Destination place, string handle, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(new(HttpMethod.Delete, PathOfMessage(place, handle)) { Key = NewKey() }, cancellation);
+
+    /// <summary>Ends the delay of a message that waits in a delayed exchange.</summary>
+    public Task<ApiReply<EmptyResponse>> SendMessageAsync(string exchange, string handle, CancellationToken cancellation) =>
+        SendAsync<EmptyResponse>(
+            new(HttpMethod.Post, $"{PathOfMessage(Destination.Exchange(exchange), handle)}/send") { Key = NewKey() },
+            cancellation);
 
     /// <summary>Makes a parked message ready again.</summary>
     public Task<ApiReply<EmptyResponse>> RedriveMessageAsync(string queue, string handle, CancellationToken cancellation) =>
@@ -84,10 +100,12 @@ internal sealed partial class ApiClient
         SendAsync<EmptyResponse>(
             new(HttpMethod.Post, $"{PathOfMessage(queue, handle)}/move", ApiJson.Utf8(move)) { Key = NewKey() }, cancellation);
 
-    private static string PathOfMessage(string queue, string handle) => $"queues/{Segment(queue)}/messages/{Segment(handle)}";
+    private static string PathOfMessage(string queue, string handle) => PathOfMessage(Destination.Queue(queue), handle);
+
+    private static string PathOfMessage(Destination place, string handle) => $"{place.Path}/{Segment(handle)}";
 }
 
-/// <summary>The queue or the exchange to which messages are published.</summary>
+/// <summary>The queue or the exchange to which messages are published, or in which they wait.</summary>
 internal sealed class Destination
 {
     private Destination(string path) => Path = path;

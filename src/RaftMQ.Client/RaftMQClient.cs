@@ -49,6 +49,10 @@ public sealed partial class RaftMQClient : IDisposable
     public Task<QueueResponse> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
         ValueAsync(() => _api.GetQueueAsync(Name(queue), cancellationToken));
 
+    /// <summary>Reads the settings of an exchange, and the number of delayed messages that wait in it.</summary>
+    public Task<ExchangeResponse> GetExchangeAsync(string exchange, CancellationToken cancellationToken = default) =>
+        ValueAsync(() => _api.GetExchangeAsync(Name(exchange), cancellationToken));
+
     /// <summary>
     /// Publishes a message to a queue. The task completes when a majority of the nodes has stored the message. The retries of one
     /// call share an idempotency key, and so never store a second copy.

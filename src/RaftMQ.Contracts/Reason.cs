@@ -148,7 +148,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
 
     /// <summary>The virtual host still has queues.</summary>
     public static readonly Reason VirtualHostNotEmpty = new(
-        "vhost-not-empty", 409, "the virtual host has queues; nothing was deleted",
+        "vhost-not-empty", 409, "the virtual host has queues or delayed messages; nothing was deleted",
         "delete it without ifEmpty, or delete its queues first");
 
     /// <summary>

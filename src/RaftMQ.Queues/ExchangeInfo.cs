@@ -7,4 +7,7 @@ public sealed record ExchangeInfo(uint VirtualHost, Utf8Text Name, ExchangeSetti
 {
     /// <summary>The name of the policy that applies to the exchange; null for none.</summary>
     public Utf8Text? Policy { get; init; }
+
+    /// <summary>How many messages wait in the exchange.</summary>
+    public long Messages { get; init; }
 }

@@ -33,7 +33,7 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     public FieldTable Arguments { get; init; }
 
     /// <summary>
-    /// Whether the exchange was declared as <c>x-delayed-message</c>. <see cref="Type"/> still decides the routing.
+    /// Whether the exchange holds a message with a delay until it is due. <see cref="Type"/> then decides the routing.
     /// </summary>
     public bool IsDelayed { get; init; }
 
@@ -52,8 +52,8 @@ public readonly record struct ExchangeSettings(ExchangeType Type)
     /// </summary>
     internal bool Matches(in ExchangeSettings other) =>
         (Type, AutoDelete, IsInternal, Alternate) == (other.Type, other.AutoDelete, other.IsInternal, other.Alternate)
-        && (Durable is null || other.Durable is null
-            || (Durable, IsDelayed, HasEmptyAlternate) == (other.Durable, other.IsDelayed, other.HasEmptyAlternate));
+        && IsDelayed == other.IsDelayed
+        && (Durable is null || other.Durable is null || (Durable, HasEmptyAlternate) == (other.Durable, other.HasEmptyAlternate));
 
     internal void Write(PayloadWriter writer)
     {

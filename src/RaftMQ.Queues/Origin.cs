@@ -26,6 +26,7 @@ public sealed class Origin : IEquatable<Origin>
         var reader = new PayloadReader(encoded);
         (Encoded, Exchange, RoutingKey) = (encoded, reader.Text(), reader.Text());
         (HasMoreKeys, WasDelayed, OwedTo) = (reader.Flag(), reader.Flag(), reader.SmallNumber());
+        PendingId = WasDelayed ? reader.Text() : default;
         (Rejections, IsInQuorumQueue, LastExchange) = ((int)reader.Number(int.MaxValue), reader.Flag(), reader.Text());
         _deaths = new Death[reader.Byte()];
         for (int i = 0; i < _deaths.Length; i++)
@@ -59,7 +60,7 @@ public sealed class Origin : IEquatable<Origin>
     /// <summary>Whether the headers CC and BCC of the message are routing keys, too.</summary>
     public bool HasMoreKeys { get; }
 
-    /// <summary>Whether an exchange has delayed the message because of its header <c>x-delay</c>.</summary>
+    /// <summary>Whether a delayed exchange holds the message, or has held it. No exchange delays it again.</summary>
     public bool WasDelayed { get; }
 
     /// <summary>
@@ -79,6 +80,11 @@ public sealed class Origin : IEquatable<Origin>
     /// dead letter is full, the source queue keeps a copy for a retry. That copy has the id of the full target here.
     /// </summary>
     internal uint OwedTo { get; }
+
+    /// <summary>
+    /// The deduplication id of a message that waits in an exchange; otherwise empty. The queues check it when the message is due.
+    /// </summary>
+    internal Utf8Text PendingId { get; }
 
     /// <summary>The exchange that the message came through before it was last dead-lettered.</summary>
     internal Utf8Text LastExchange { get; }
@@ -110,8 +116,8 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     /// <summary>The origin of a message that was just published.</summary>
-    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false, bool wasDelayed = false) =>
-        Encode(exchange, routingKey, new Marks(hasMoreKeys, wasDelayed), lastExchange: default, []);
+    internal static Origin Of(Utf8Text exchange, Utf8Text routingKey, bool hasMoreKeys = false) =>
+        Encode(exchange, routingKey, new Marks(hasMoreKeys, WasDelayed: false), lastExchange: default, []);
 
     /// <summary>Decodes an origin from a snapshot; null if the bytes are damaged.</summary>
     internal static Origin? Read(ReadOnlyMemory<byte> encoded) =>
@@ -146,8 +152,12 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     /// <summary>The same origin with another <see cref="OwedTo"/>.</summary>
-    internal Origin WithOwedTo(uint queue) =>
-        Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections), LastExchange, _deaths);
+    internal Origin WithOwedTo(uint queue) => Encode(
+        Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections, Id: PendingId), LastExchange, _deaths);
+
+    /// <summary>The same origin with <see cref="WasDelayed"/>, and with this <see cref="PendingId"/>.</summary>
+    internal Origin Delayed(Utf8Text id = default) => WasDelayed && id == PendingId ? this
+        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, true, Rejections: Rejections, Id: id), LastExchange, _deaths);
 
     /// <summary>
     /// Returns the origin that this dead letter has after it enters a quorum queue. The encoded size stays the same.
@@ -197,6 +207,11 @@ public sealed class Origin : IEquatable<Origin>
         writer.Flag(marks.HasMoreKeys);
         writer.Flag(marks.WasDelayed);
         writer.Number(marks.OwedTo);
+        if (marks.WasDelayed)
+        {
+            writer.Text(marks.Id);
+        }
+
         writer.Number(marks.Rejections);
         writer.Flag(marks.IsInQuorumQueue);
         writer.Text(lastExchange);
@@ -217,5 +232,6 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     private readonly record struct Marks(
-        bool HasMoreKeys, bool WasDelayed, uint OwedTo = 0, int Rejections = 0, bool IsInQuorumQueue = false);
+        bool HasMoreKeys, bool WasDelayed, uint OwedTo = 0, int Rejections = 0, bool IsInQuorumQueue = false,
+        Utf8Text Id = default);
 }

@@ -30,7 +30,7 @@ public sealed partial class QueueEngine
     /// </summary>
     public IEnumerable<QueueStatistics> StatisticsOfQueues()
     {
-        (Queue[] queues, ulong since) = (_state.Queues.InOrder.ToArray(), CountedSince);
+        (Queue[] queues, ulong since) = (_state.Queues.Visible.ToArray(), CountedSince);
         return queues.Where(queue => !queue.IsDeleted).Select(queue => queue.ToStatistics(since));
     }
 

@@ -47,7 +47,7 @@ public sealed partial class QueueEngine
     public QueueCounters DeletedQueues => _state.Deleted;
 
     /// <summary>How many queues there are.</summary>
-    public int QueueCount => _state.Queues.Count;
+    public int QueueCount => (int)Used(Resource.Queues);
 
     /// <summary>
     /// The number of messages in all queues, in any state. Messages of deleted queues that await cleanup do not count.
@@ -260,11 +260,15 @@ public sealed partial class QueueEngine
     public bool CanReceiveFrom(uint id) => HasMessagesToReceive(_state.Queues.Find(id));
 
     /// <summary>All queues in the order of their ids. Apply no entry while you enumerate.</summary>
-    public IEnumerable<QueueInfo> Queues() => _state.Queues.InOrder.Select(queue => queue.ToInfo());
+    public IEnumerable<QueueInfo> Queues() => _state.Queues.Visible.Select(queue => queue.ToInfo());
 
     /// <summary>The counts of each queue. Apply no entry while you enumerate.</summary>
     public IEnumerable<(QueueName Name, MessageCounts Counts)> Counts() =>
-        _state.Queues.InOrder.Select(queue => (queue.Name, queue.Counts));
+        _state.Queues.Visible.Select(queue => (queue.Name, queue.Counts));
+
+    /// <summary>The counts of each delay queue; see <see cref="QueueName.IsOfExchange"/>.</summary>
+    public IEnumerable<(QueueName Name, MessageCounts Counts)> CountsOfExchanges() =>
+        _state.Queues.InOrder.Where(queue => queue.IsDelayQueue).Select(queue => (queue.Name, queue.Counts));
 
     /// <summary>The counts of the queue with this name, or null if the queue does not exist.</summary>
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
@@ -317,7 +321,7 @@ public sealed partial class QueueEngine
         _state.Consumers.OfSessions(session, session).Select(consumer => consumer.ToInfo());
 
     /// <summary>The names of all queues in the order of their creation. Apply no entry while you enumerate.</summary>
-    public IEnumerable<QueueName> QueueNames() => _state.Queues.InOrder.Select(queue => queue.Name);
+    public IEnumerable<QueueName> QueueNames() => _state.Queues.Visible.Select(queue => queue.Name);
 
     /// <summary>
     /// The messages of a queue in all states, lazily and in the order of their positions. Apply no entry while you enumerate.
@@ -327,11 +331,12 @@ public sealed partial class QueueEngine
 
     /// <summary>
     /// Browses the messages of a queue in one state. Held messages are grouped by consumer; all other messages come in delivery
-    /// order. Apply no entry while you enumerate.
+    /// order. A delay queue lists all its messages by their due time. Apply no entry while you enumerate.
     /// </summary>
     /// <param name="name">If no queue has this name, the result is empty.</param>
     public IEnumerable<StoredMessage> Messages(QueueName name, MessageState state) =>
-        _state.Queues.Find(name)?.Messages.In(state) ?? [];
+        (name.IsOfExchange ? _state.Queues.Find(name)?.Messages.ByDeadline() : _state.Queues.Find(name)?.Messages.In(state))
+        ?? [];
 
     /// <summary>
     /// Whether a delivery is still current: the same holder has the message, and the message was not delivered again.
@@ -388,12 +393,13 @@ public sealed partial class QueueEngine
     /// All exchanges except the default exchanges, in the order of their creation. Apply no entry while you enumerate.
     /// </summary>
     public IEnumerable<ExchangeInfo> Exchanges() =>
-        _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(exchange => exchange.ToInfo());
+        _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(InfoOf);
 
     /// <summary>The exchange with this name, or null.</summary>
-    public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) => _state.Topology.Find(virtualHost, name)?.ToInfo();
+    public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) =>
+        _state.Topology.Find(virtualHost, name) is { } exchange ? InfoOf(exchange) : null;
 
-    /// <summary>The queues that a publish would reach, by id. Changes nothing.</summary>
+    /// <summary>The queues that a publish would reach after any delay, by id. Changes nothing.</summary>
     /// <param name="properties">The properties of the message, in AMQP's encoding.</param>
     /// <returns>The refusal if the exchange is missing or the search exceeds the work of a request.</returns>
     public (QueueName[] Queues, Refusal Refusal) FindRoute(
@@ -422,6 +428,8 @@ public sealed partial class QueueEngine
         (_scope, CountedSince) = (new RequestScope(), state.LastIndex);
         (_state, _rules, _hash) = (state, new RequestRules(state, _scope), new StateHash(state));
     }
+
+    private ExchangeInfo InfoOf(Exchange exchange) => exchange.ToInfo(_state.Queues.Find(exchange.DelayQueue));
 
     private static bool HasMessagesToReceive(Queue? queue) =>
         queue is { IsPaused: false } && queue.Messages.Ready + queue.Messages.Isolated > 0;

@@ -11,6 +11,13 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     /// <summary>The maximum size of a name, in bytes.</summary>
     public const int MaxBytes = 255;
 
+    /// <summary>
+    /// Whether this is the name of a <em>delay queue</em>: the hidden queue with the messages that wait in the delayed exchange
+    /// of the same name (docs/decisions/0061). Only <see cref="Operations.ChangeMessage"/> encodes this flag, so no other
+    /// operation can name a delay queue.
+    /// </summary>
+    public bool IsOfExchange { get; init; }
+
     /// <summary>Whether the name has 1 to 255 bytes of valid UTF-8 without control characters.</summary>
     public bool IsValid
     {
@@ -40,8 +47,14 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
     /// <param name="virtualHost">The id of the virtual host.</param>
     public static QueueName Of(string name, uint virtualHost = 0) => new(Encoding.UTF8.GetBytes(name), virtualHost);
 
-    /// <summary>Names are equal if their bytes and virtual hosts are.</summary>
-    public bool Equals(QueueName other) => VirtualHost == other.VirtualHost && Utf8.Span.SequenceEqual(other.Utf8.Span);
+    /// <summary>The name of the delay queue of an exchange.</summary>
+    /// <param name="virtualHost">The id of the virtual host.</param>
+    public static QueueName OfExchange(uint virtualHost, Utf8Text exchange) =>
+        new(exchange.Bytes, virtualHost) { IsOfExchange = true };
+
+    /// <summary>Names are equal if all their values are.</summary>
+    public bool Equals(QueueName other) =>
+        VirtualHost == other.VirtualHost && IsOfExchange == other.IsOfExchange && Utf8.Span.SequenceEqual(other.Utf8.Span);
 
     /// <summary>A <see cref="KeyedHash"/>, which differs between processes.</summary>
     public override int GetHashCode() => KeyedHash.Of(Utf8.Span) + (int)VirtualHost;

@@ -99,6 +99,9 @@ internal sealed class EngineInvariants
             .All(message => Position.SequenceOf(message.Position) < queue.NextSequence)
             .ShouldBeTrue("Q1: sequence numbers are below the next one");
 
+        (queue.IsDelayQueue && (queue.Messages.Ready + queue.Messages.Held + queue.Consumers.Count > 0
+            || (messages.Length == 0 && state.Topology.Find(queue.Host.Id, new(queue.Name.Utf8))?.Settings.IsDelayed != true)))
+            .ShouldBeFalse("Q18: a delay queue delivers nothing, and has a delayed exchange or a message");
         QueueCounters counters = queue.Counters;
         (counters.Accepted + counters.Removed + counters.Expired + counters.Purged + counters.Dropped + counters.Moved
             + messages.Length)
@@ -195,7 +198,7 @@ internal sealed class EngineInvariants
     }
 
     private static long Published(QueueEngine engine) =>
-        engine.DeletedQueues.Published + engine.Queues().Sum(queue => queue.Counters.Published);
+        engine.DeletedQueues.Published + engine.State.Queues.InOrder.Sum(queue => queue.Counters.Published);
 
     private void CheckUnchanged(QueueEngine engine, EngineResults results, byte[][] chunks)
     {

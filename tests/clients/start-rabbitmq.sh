@@ -13,7 +13,14 @@ start_rabbit() {
     trap '{ kill -KILL -- "${servers[@]}"; wait; } 2>/dev/null || true; rm -rf "$data"' EXIT
     printf '%s\n' "listeners.tcp.1 = 127.0.0.1:$amqp" "management.tcp.ip = 127.0.0.1" "management.tcp.port = $management" \
         "collect_statistics_interval = 1000" "log.file.level = critical" >"$data/rabbitmq.conf"
-    echo '[rabbitmq_management].' >"$data/plugins"
+
+    # The sharding plugin has the exchange type x-modulus-hash. The plugin for delayed messages is no part of RabbitMQ's packages.
+    local plugins=rabbitmq_management,rabbitmq_consistent_hash_exchange,rabbitmq_sharding
+    if [ -n "$(find "$folder" -maxdepth 4 -path '*/plugins/rabbitmq_delayed_message_exchange-*' -print -quit)" ]; then
+        plugins+=,rabbitmq_delayed_message_exchange
+    fi
+
+    echo "[$plugins]." >"$data/plugins"
     : >"$data/output"
 
     # Erlang's port mapper would otherwise stay as a daemon. Without busy waiting, Erlang leaves the processor to RaftMQ.

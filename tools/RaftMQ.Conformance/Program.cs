@@ -22,6 +22,7 @@ internal static class Program
     private static readonly Option<bool> NoShrink = new("--no-shrink") { Description = "print differing programs as they are" };
     private static readonly Option<bool> Events = new("--events") { Description = "also print the events before a difference" };
     private static readonly Option<bool> Streams = new("--streams") { Description = "generate programs that use streams" };
+    private static readonly Option<bool> Delays = new("--delays") { Description = "generate programs with delayed exchanges" };
     private static readonly Option<string?> From = new("--from") { Description = "read the programs from this file" };
     private static readonly Option<string?> Save = new("--save") { Description = "write the differing programs to this file" };
     private static readonly Argument<string> Output = new("file") { Description = "compressed if the name ends in .br" };
@@ -36,11 +37,11 @@ internal static class Program
     {
         Command run = new("run", "Compares RaftMQ with RabbitMQ. Recorded programs need no RabbitMQ.")
         {
-            Rabbit, Count, Seed, Streams, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
+            Rabbit, Count, Seed, Streams, Delays, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
         };
         Command record = new("record", "Writes programs to a file, with what RabbitMQ does.")
         {
-            Output, Rabbit, Count, Seed, Streams, From, Jobs, Repeats,
+            Output, Rabbit, Count, Seed, Streams, Delays, From, Jobs, Repeats,
         };
         run.SetAction(RunAsync);
         record.SetAction(RecordAsync);
@@ -129,6 +130,7 @@ internal static class Program
         int seed = line.GetValue(Seed) ?? Random.Shared.Next(1_000_000, 1_000_000_000);
         Console.WriteLine($"The first seed is {seed}.");
         Func<int, Recording> generate = line.GetValue(Streams) ? Generator.GenerateWithStreams : Generator.Generate;
+        generate = line.GetValue(Delays) ? Generator.GenerateWithDelays : generate;
         return (Enumerable.InfiniteSequence(seed, 1).Select(generate), line.GetValue(Count));
     }
 

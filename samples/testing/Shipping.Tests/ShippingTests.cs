@@ -3,6 +3,7 @@ using MassTransit;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RabbitMQ.Client;
+using RaftMQ.Client;
 using RaftMQ.Embedded;
 using Xunit;
 
@@ -19,11 +20,11 @@ public sealed class ShippingTests
         using IHost worker = await StartWorkerAsync(broker);
         _carrier.IsClosed = true;
         await worker.Services.GetRequiredService<IBus>().Publish(new OrderPlaced(1));
-        await UntilAsync(async () => (await broker.Client.GetQueueAsync("orders")).Delayed == 1);
+        await UntilAsync(async () => await DelayedAsync(broker) == 1);
 
         _carrier.IsClosed = false;
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(9));
-        Assert.Equal(1, (await broker.Client.GetQueueAsync("orders")).Delayed);
+        Assert.Equal(1, await DelayedAsync(broker));
         await broker.AdvanceTimeAsync(TimeSpan.FromMinutes(1));
         await UntilAsync(async () => _carrier.Shipped.Contains(1));
         await worker.StopAsync();
@@ -37,7 +38,8 @@ public sealed class ShippingTests
         IBus bus = worker.Services.GetRequiredService<IBus>();
         _carrier.IsClosed = true;
         await Task.WhenAll(Enumerable.Range(1, 20).Select(number => bus.Publish(new OrderPlaced(number))));
-        await UntilAsync(async () => await cluster.Client.GetQueueAsync("orders") is { Delayed: 20, Held: 0 });
+        await UntilAsync(async () =>
+            await DelayedAsync(cluster) == 20 && (await cluster.Client.GetQueueAsync("orders")).Held == 0);
 
         await cluster.Leader.KillAsync();
 
@@ -70,6 +72,19 @@ public sealed class ShippingTests
         IHost worker = builder.Build();
         await worker.StartAsync();
         return worker;
+    }
+
+    /// <summary>MassTransit declares the delayed exchange of an endpoint with its first delayed message.</summary>
+    private static async Task<long> DelayedAsync(EmbeddedBroker broker)
+    {
+        try
+        {
+            return (await broker.Client.GetExchangeAsync("orders_delay")).Messages;
+        }
+        catch (RaftMQException failure) when (failure.Code == "no-such-exchange")
+        {
+            return 0;
+        }
     }
 
     /// <summary>The worker runs on other threads, so a test waits for its effects.</summary>

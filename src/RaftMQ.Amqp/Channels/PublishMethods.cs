@@ -363,8 +363,7 @@ internal sealed class PublishMethods : IPublishListener
             MustRoute = _isMandatory,
             MayBePartial = true,
         };
-        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf("x-delay"u8) >= 0
-            || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
+        bool isSpecial = (flags & ReadProperties) != 0 || _properties.Span.IndexOf(RoutingHeaders.Cc) >= 0
             || _properties.Span.IndexOf(PropertyRules.DeduplicationHeader) >= 0;
         if (!isSpecial)
         {

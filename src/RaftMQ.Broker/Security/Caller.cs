@@ -105,7 +105,10 @@ public sealed class Caller
     /// <summary>Requires the read permission for a queue.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>
     public ValueTask RequireReadAsync(QueueName queue, CancellationToken cancellation) => RequireAsync(
-        queue, static (rights, name) => rights.Missing(Access.Read, "queue", name.VirtualHost, name.Utf8), cancellation);
+        queue,
+        static (rights, name) =>
+            rights.Missing(Access.Read, name.IsOfExchange ? "exchange" : "queue", name.VirtualHost, name.Utf8),
+        cancellation);
 
     /// <summary>Requires the permissions that an operation needs.</summary>
     /// <exception cref="ProblemException">Access is denied.</exception>

@@ -13,6 +13,7 @@ namespace RaftMQ.Broker;
 
 // Looking at messages without receiving them, and changing single messages. Each method needs the read permission. As for any
 // exclusive queue, the engine refuses changes. Only the declaring user and administrators may look at its messages.
+// A name with QueueName.IsOfExchange stands for the messages that wait in a delayed exchange.
 public sealed partial class BrokerSession
 {
     /// <summary>The most bytes of messages that one read loads. A single message may be larger.</summary>
@@ -29,7 +30,8 @@ public sealed partial class BrokerSession
     /// <exception cref="ProblemException">The queue does not have the message.</exception>
     public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle) =>
         await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is [var found] ? found
-            : throw Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue);
+            : throw (queue.IsOfExchange ? new ProblemException(NoSuchWaitingMessage)
+                : Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue));
 
     /// <summary>Finds a text in the first 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
     /// <returns>The first matches, and the number of examined messages.</returns>
@@ -67,7 +69,31 @@ public sealed partial class BrokerSession
     /// <summary>Deletes, redrives or moves one message. A move also needs the permission to publish to its target.</summary>
     public async Task ChangeMessageAsync(
         QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default) =>
-        await ExecuteAsync(new ChangeMessage(queue, handle, action, target), $"{queue}", key);
+        await ExecuteAsync(
+            new ChangeMessage(queue, handle, action, target), queue.IsOfExchange ? OfDelayQueue(queue) : Usual($"{queue}"), key);
+
+    private static Problem NoSuchWaitingMessage =>
+        new(Reason.NoSuchMessage) { Advice = "it may have been due; look at the exchange again" };
+
+    private static Problem NoSuchDelayQueue(QueueName name) =>
+        new(Reason.NoSuchExchange, $"no delayed exchange has the name \"{name}\"")
+        {
+            Advice = "only an exchange that was created as delayed, or with the type x-delayed-message, holds messages",
+        };
+
+    private static string? WhyOverdue(StoredMessage stored) => stored.Holder switch
+    {
+        Holder.Retried => "waits for space in a queue or in its virtual host",
+        Holder.Parked => "has a route that takes too much work",
+        _ => null,
+    };
+
+    private Explain OfDelayQueue(QueueName name) => (in result) => result.Reply.Refusal switch
+    {
+        Refusal.NoSuchQueue => NoSuchDelayQueue(name),
+        Refusal.NoSuchMessage => NoSuchWaitingMessage,
+        _ => Usual($"{name}")(result),
+    };
 
     private static string? WhyParked(StoredMessage stored) => stored.State != MessageState.Parked ? null
         : stored.Message.Reason switch
@@ -85,7 +111,7 @@ public sealed partial class BrokerSession
     /// <param name="info">The queue in the same read as its messages, because its name may soon belong to another queue.</param>
     private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch
     {
-        null => throw new ProblemException(Outcomes.NoSuchQueue($"{queue}")),
+        null => throw new ProblemException(queue.IsOfExchange ? NoSuchDelayQueue(queue) : Outcomes.NoSuchQueue($"{queue}")),
         { Owner: not 0 } when info.OwningUser != UserTag && Caller.Role != UserRole.Admin => throw new ProblemException(
             Problem.Of(
                 Reason.NotPermitted, $"\"{queue}\" is an exclusive queue of another user",
@@ -105,7 +131,7 @@ public sealed partial class BrokerSession
         RequireBrowsable(queue, seen);
         return [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,
-            blocking?[place].Why ?? WhyParked(found[place])))];
+            queue.IsOfExchange ? WhyOverdue(found[place]) : blocking?[place].Why ?? WhyParked(found[place])))];
 
         Delivery[] Find(QueueEngine engine)
         {
@@ -128,7 +154,8 @@ public sealed partial class BrokerSession
 
 /// <summary>A message that stays in its queue, with its holder.</summary>
 /// <param name="Group">The name of the message's group; null if the queue keeps no group for the message.</param>
-/// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group.</param>
+/// <param name="Why">Why the message is parked; for <see cref="MessageState.Blocking"/>, why it blocks its group. In an
+/// exchange: why the message waits although it is due.</param>
 public readonly record struct PeekedMessage(ReceivedMessage Message, StoredMessage Stored, Utf8Text? Group, string? Why)
 {
     /// <summary>Names the message in a request that changes it.</summary>

@@ -19,10 +19,14 @@ public sealed partial class BrokerSession
 
     /// <summary>Deletes an exchange with its bindings.</summary>
     /// <param name="ifUnused">Refuses to delete an exchange that is the source of a binding.</param>
+    /// <param name="deletesMessages">See <see cref="DeleteExchange.DeletesMessages"/>.</param>
     /// <returns>The number of deleted bindings.</returns>
-    public async Task<int> DeleteExchangeAsync(uint virtualHost, Utf8Text name, bool ifUnused, string? key = null) =>
-        (await ExecuteAsync(new DeleteExchange(virtualHost, name) { IfUnused = ifUnused }, OfExchange(name), key))
-            .Reply.ExchangeDeleted.Bindings;
+    public async Task<int> DeleteExchangeAsync(
+        uint virtualHost, Utf8Text name, bool ifUnused, string? key = null, bool deletesMessages = false)
+    {
+        var delete = new DeleteExchange(virtualHost, name) { IfUnused = ifUnused, DeletesMessages = deletesMessages };
+        return (await ExecuteAsync(delete, OfExchange(name), key)).Reply.ExchangeDeleted.Bindings;
+    }
 
     /// <summary>An exchange; null if it does not exist, and for the default exchange.</summary>
     public async Task<ExchangeInfo?> FindExchangeAsync(uint virtualHost, Utf8Text name)

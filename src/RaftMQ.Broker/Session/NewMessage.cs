@@ -20,12 +20,6 @@ public readonly record struct NewMessage(MessageContent Content)
     /// <summary>How long the message is delayed, in milliseconds.</summary>
     public long DelayMs { get; init; }
 
-    /// <summary>
-    /// Whether <see cref="DelayMs"/> comes from the header <c>x-delay</c>. The delay then applies only at a delayed-message
-    /// exchange.
-    /// </summary>
-    public bool IsDelayByExchange { get; init; }
-
     /// <summary>The deduplication id: at most 255 bytes, or empty for none.</summary>
     public ReadOnlyMemory<byte> Id { get; init; }
 
@@ -44,7 +38,6 @@ public readonly record struct NewMessage(MessageContent Content)
         Priority = Priority,
         TimeToLiveMs = TimeToLiveMs,
         DelayMs = DelayMs,
-        IsDelayByExchange = IsDelayByExchange,
         Id = Id,
         MustRoute = MustRoute,
         MayBePartial = MayBePartial,
@@ -54,7 +47,7 @@ public readonly record struct NewMessage(MessageContent Content)
 
 /// <summary>The result of publishing one message.</summary>
 /// <param name="Id">The id that the cluster has given to the message.</param>
-/// <param name="Queues">How many queues have stored the message.</param>
+/// <param name="Queues">How many queues and delayed exchanges have stored the message.</param>
 /// <param name="IsDuplicate">Whether the idempotency key or the deduplication id was known, so nothing was stored now.</param>
 public readonly record struct PublishResult(MessageId Id, int Queues, bool IsDuplicate)
 {

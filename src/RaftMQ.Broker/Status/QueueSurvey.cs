@@ -36,6 +36,11 @@ internal sealed record QueueSurvey(
             QueueProblems.Check(host, name, counts, queues, idleMs);
         }
 
+        foreach ((QueueName name, MessageCounts counts) in queues.CountsOfExchanges())
+        {
+            hosts[name.VirtualHost].Counts = hosts[name.VirtualHost].Counts.Plus(counts);
+        }
+
         foreach ((QueueName name, long held) in queues.StalledSince(queues.LastTimeMs + idleMs - QueueProblems.StalledMs))
         {
             hosts[name.VirtualHost].Stalled.Add(name, held);

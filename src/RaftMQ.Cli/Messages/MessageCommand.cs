@@ -17,29 +17,58 @@ internal static class MessageCommand
             await call.Api.MoveMessageAsync(queue, handle, new() { Queue = call.Get(target) }, call.Cancellation), "moved"));
         move.Add(target);
         return new CommandWithExample(
-            "message", "Download, delete, move or redrive one message.", "raftmq peek jobs\nraftmq message delete jobs 3.0.17")
+            "message", "Download, delete, move, redrive or send one message.",
+            "raftmq peek jobs\nraftmq message delete jobs 3.0.17")
         {
-            Of("get", "Print the whole body of a message. Nothing changes.", "", PrintAsync),
-            Of("delete", "Delete a message for good.", "", async (call, queue, handle) =>
-                call.Print(await call.Api.DeleteMessageAsync(queue, handle, call.Cancellation), "deleted")),
+            OfAnyPlace("get", "Print the whole body of a message. Nothing changes.", PrintAsync),
+            OfAnyPlace("delete", "Delete a message for good.", async (call, place, handle) =>
+                call.Print(await call.Api.DeleteMessageAsync(place, handle, call.Cancellation), "deleted")),
             move,
             Of("redrive", "Make a parked message ready again, or end the delay of a retry.", "", async (call, queue, handle) =>
                 call.Print(await call.Api.RedriveMessageAsync(queue, handle, call.Cancellation), "ready again")),
+            Send(),
         };
+    }
+
+    /// <summary>The option that makes the argument QUEUE the name of an exchange.</summary>
+    public static Option<bool> ExchangeOption() => new("--exchange") { Description = "QUEUE is the name of a delayed exchange." };
+
+    private static Argument<string> Handle() =>
+        new("HANDLE") { Description = "The handle of the message, as raftmq peek shows it." };
+
+    private static Command Send()
+    {
+        (Argument<string> exchange, Argument<string> handle) = (ApiCommand.Exchange(), Handle());
+        var command = new CommandWithExample(
+            "send", "End the delay of a message that waits in a delayed exchange.", "raftmq message send later 3.0.17")
+        {
+            exchange, handle,
+        };
+        return command.Runs(async call =>
+            call.Print(await call.Api.SendMessageAsync(call.Get(exchange), call.Get(handle), call.Cancellation), "due now"));
+    }
+
+    private static Command OfAnyPlace(string verb, string description, Func<ApiCall, Destination, string, Task> run)
+    {
+        Option<bool> isExchange = ExchangeOption();
+        Command command = Of(verb, description, "", (call, name, handle) =>
+            run(call, call.Get(isExchange) ? Destination.Exchange(name) : Destination.Queue(name), handle));
+        command.Add(isExchange);
+        return command;
     }
 
     private static Command Of(string verb, string description, string exampleEnd, Func<ApiCall, string, string, Task> run)
     {
         Argument<string> queue = ApiCommand.Queue();
-        var handle = new Argument<string>("HANDLE") { Description = "The handle of the message, as raftmq peek shows it." };
+        Argument<string> handle = Handle();
         return new CommandWithExample(verb, description, $"raftmq message {verb} jobs 3.0.17{exampleEnd}") { queue, handle }
             .Runs(call => run(call, call.Get(queue), call.Get(handle)));
     }
 
     /// <summary>A file or a pipe gets the exact bytes. A terminal gets no control characters.</summary>
-    private static async Task PrintAsync(ApiCall call, string queue, string handle)
+    private static async Task PrintAsync(ApiCall call, Destination place, string handle)
     {
-        ApiReply<PeekResponse> reply = await call.Api.GetMessageAsync(queue, handle, call.Cancellation);
+        ApiReply<PeekResponse> reply = await call.Api.GetMessageAsync(place, handle, call.Cancellation);
         PeekedMessageResponse message = reply.Value.Messages[0];
         if (call.IsJson || !CommandConsole.IsOutputRedirected)
         {

@@ -35,20 +35,31 @@ internal static class PeekCommand
             Description = "Only messages with this text in the body, or in a header as NAME=VALUE. Examines up to 5,000.",
             HelpName = "TEXT",
         };
+        Option<bool> isExchange = MessageCommand.ExchangeOption();
         var command = new CommandWithExample(
-            "peek", "Show messages of a queue. Nothing changes.", "raftmq peek jobs --state parked")
+            "peek", "Show messages of a queue or a delayed exchange. Nothing changes.",
+            "raftmq peek jobs --state parked\nraftmq peek later --exchange")
         {
-            queue, state, most, search,
+            queue, state, most, search, isExchange,
         };
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(isExchange) is { Implicit: false } && result.GetResult(state) is { Implicit: false })
+            {
+                result.AddError("the messages of an exchange have no --state; leave it out");
+            }
+        });
         return command.Runs(async call =>
         {
             int bodyBytes = CommandConsole.IsOutputRedirected || call.IsJson ? MaxBodyBytes : BodyBytesOnTerminal;
-            ApiReply<PeekResponse> reply = await call.Api.PeekAsync(
-                call.Get(queue), call.Get(state)!, call.Get(most) ?? 10, bodyBytes, call.Get(search), call.Cancellation);
+            (string wanted, int limit) = (call.Get(isExchange) ? "delayed" : call.Get(state)!, call.Get(most) ?? 10);
+            ApiReply<PeekResponse> reply = await (call.Get(isExchange)
+                ? call.Api.PeekExchangeAsync(call.Get(queue), limit, bodyBytes, call.Get(search), call.Cancellation)
+                : call.Api.PeekAsync(call.Get(queue), wanted, limit, bodyBytes, call.Get(search), call.Cancellation));
             IReadOnlyList<PeekedMessageResponse> messages = reply.Value.Messages;
             if (reply.Value.Searched is { } searched)
             {
-                CommandConsole.Error.WriteLine($"searched the first {Plural.Of(searched, $"{call.Get(state)} message")}");
+                CommandConsole.Error.WriteLine($"searched the first {Plural.Of(searched, $"{wanted} message")}");
             }
 
             if (call.IsJson)
@@ -60,25 +71,28 @@ internal static class PeekCommand
             }
             else
             {
-                call.Print(reply, TableOf(messages), $"no {(call.Get(search) is null ? call.Get(state) : "matching")} messages");
+                call.Print(
+                    reply, TableOf(messages, call.Get(isExchange)),
+                    $"no {(call.Get(search) is null ? wanted : "matching")} messages");
             }
         });
     }
 
     /// <summary>Returns a table with the columns for which at least one message has a value.</summary>
-    private static Table TableOf(IReadOnlyList<PeekedMessageResponse> messages)
+    private static Table TableOf(IReadOnlyList<PeekedMessageResponse> messages, bool isOfExchange)
     {
         (string Title, Func<PeekedMessageResponse, string?> Cell)[] columns =
         [
             ("id", message => message.Id),
             ("handle", message => message.Handle),
-            ("published", message => TimeText.Of(message.PublishedMs)),
-            ("until", message => message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
-            ("failures", message => $"{message.Failures}"),
+            (isOfExchange ? "due" : "published", message => TimeText.Of(message.PublishedMs)),
+            ("routing-key", message => isOfExchange ? message.RoutingKey : null),
+            ("until", message => isOfExchange ? null : message.UntilMs is { } until ? TimeText.Of(until) : Field.None),
+            ("failures", message => isOfExchange ? null : $"{message.Failures}"),
             ("offset", message => message.Offset is { } offset ? $"{offset}" : null),
             ("group", message => message.Group),
-            ("state", message => message.Why is null || message.State == "parked" ? null : message.State),
-            ("why", message => message.State == "parked" ? message.Why : null),
+            ("state", message => message.Why is null || message.State == "parked" || isOfExchange ? null : message.State),
+            ("why", message => message.State == "parked" || isOfExchange ? message.Why : null),
             ("body", message => message.Body ?? message.BodyBase64),
         ];
         columns = Array.FindAll(columns, column => messages.Any(message => column.Cell(message) is not null));

@@ -342,13 +342,13 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
         ];
     }
 
-    /// <summary>RabbitMQ's plugin keeps delayed messages in their exchanges, where no client can read them.</summary>
+    /// <summary>A delayed exchange holds its messages, and no AMQP client can receive them there.</summary>
     private async Task<IEnumerable<LeftMessages>> DelayedInExchangesAsync()
     {
-        JsonObject[] exchanges = source.IsRaftMq ? [] : Array.FindAll(
+        JsonObject[] exchanges = Array.FindAll(
             await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None),
             exchange => $"{exchange["type"]}" == "x-delayed-message");
-        if (exchanges.Length > 0 && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
+        if (exchanges.Length > 0 && !source.IsRaftMq && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
         {
             Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
         }

@@ -74,7 +74,7 @@ internal static class ExchangeCommand
         Argument<string> exchange = ApiCommand.Exchange();
         Option<bool> yes = Confirmation.Yes();
         var command = new CommandWithExample(
-            "delete", "Delete an exchange with its bindings. No message is lost.", "raftmq exchange delete orders --yes")
+            "delete", "Delete an exchange with its bindings and its delayed messages.", "raftmq exchange delete orders --yes")
         {
             exchange, yes,
         };
@@ -84,8 +84,10 @@ internal static class ExchangeCommand
             {
                 int bindings =
                     (await call.Api.ListExchangeBindingsAsync(call.Get(exchange), call.Cancellation)).Value.Bindings.Count();
+                long messages = (await call.Api.GetExchangeAsync(call.Get(exchange), call.Cancellation)).Value.Messages;
                 Confirmation.OfProcess().Require(
-                    $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted");
+                    $"the exchange {call.Get(exchange)} and its {Plural.Of(bindings, "binding")} will be deleted"
+                    + (messages > 0 ? $", with {Plural.Of(messages, "delayed message")}" : ""));
             }
 
             ApiReply<DeleteExchangeResponse> reply = await call.Api.DeleteExchangeAsync(call.Get(exchange), call.Cancellation);

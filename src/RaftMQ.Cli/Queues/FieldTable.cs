@@ -36,6 +36,7 @@ internal static class FieldTable
         Field.Text("alternateExchange", "The exchange for messages that no binding matches.", "EXCHANGE"),
         Field.Flag("autoDelete", "Delete the exchange after its last binding."),
         Field.Flag("internal", "Accept messages from other exchanges only."),
+        Field.Flag("delayed", "Hold messages with a delay, and route them when they are due."),
     ];
 
     /// <summary>The properties of a message, apart from its body and its headers.</summary>

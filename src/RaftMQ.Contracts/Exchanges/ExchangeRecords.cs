@@ -9,19 +9,24 @@ namespace RaftMQ.Contracts;
 /// <param name="AlternateExchange">The exchange that gets the messages that match no binding.</param>
 /// <param name="AutoDelete">Whether the exchange is deleted with its last binding.</param>
 /// <param name="Internal">Whether only other exchanges can send messages to the exchange.</param>
+/// <param name="Delayed">Whether the exchange holds a message with a delay, and routes it when it is due.</param>
 [Example("""{"type": "topic"}""")]
 public sealed record CreateExchangeRequest(
     [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
-    [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false);
+    [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false,
+    bool Delayed = false);
 
 /// <summary>The exchange exists with the requested settings.</summary>
 /// <param name="Created">False if the exchange existed before.</param>
 public sealed record CreateExchangeResponse(string Exchange, bool Created);
 
 /// <summary>An exchange with its settings.</summary>
+/// <param name="Delayed">Whether the exchange holds a message with a delay, and routes it when it is due.</param>
+/// <param name="Messages">How many messages wait in the exchange.</param>
 public sealed record ExchangeResponse(
     string Exchange, [property: AllowedValues("direct", "fanout", "topic", "headers")] string Type,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal,
+    bool Delayed, long Messages);
 
 /// <summary>One page of exchanges.</summary>
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>

@@ -94,6 +94,6 @@ public sealed record PublishResponse(IReadOnlyList<PublishedMessageResponse> Mes
 /// <summary>The id of a published message, or the reason why the message was refused.</summary>
 /// <param name="Id">The id of the message.</param>
 /// <param name="Duplicate">Whether the message was published before.</param>
-/// <param name="Queues">How many queues got the message, if it went to an exchange.</param>
+/// <param name="Queues">How many queues and delayed exchanges got the message, if it went to an exchange.</param>
 public sealed record PublishedMessageResponse(
     string? Id = null, bool? Duplicate = null, long? Queues = null, ProblemResponse? Error = null);

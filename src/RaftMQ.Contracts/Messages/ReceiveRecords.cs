@@ -106,7 +106,10 @@ public sealed record PeekedMessageResponse : MessageResponse
     /// <summary>The group of the message, in a queue with groups.</summary>
     public string? Group { get; init; }
 
-    /// <summary>Why the message is parked, or with state=blocking why it blocks its group. In words for people.</summary>
+    /// <summary>
+    /// Why the message is parked, why it is overdue in an exchange, or with state=blocking why it blocks its group. In words for
+    /// people.
+    /// </summary>
     public string? Why { get; init; }
 
     /// <summary>The offset of the message, in a stream.</summary>

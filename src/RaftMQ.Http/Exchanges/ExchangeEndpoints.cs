@@ -66,6 +66,7 @@ internal static class ExchangeEndpoints
         {
             AutoDelete = request.AutoDelete,
             IsInternal = request.Internal,
+            IsDelayed = request.Delayed,
             Alternate = Utf8Text.Of(request.AlternateExchange ?? ""),
         };
         bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Id, name, settings, key.Text);
@@ -80,13 +81,13 @@ internal static class ExchangeEndpoints
         return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
     }
 
-    /// <summary>Delete an exchange with its bindings.</summary>
+    /// <summary>Delete an exchange with its bindings, and the messages that wait in it.</summary>
     /// <param name="ifUnused">Delete the exchange only if it is not the source of any binding.</param>
     internal static async Task<Ok<DeleteExchangeResponse>> DeleteExchangeAsync(
         BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
     {
         Utf8Text name = RoutePaths.ExistingName(exchange);
-        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text);
+        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 
@@ -95,6 +96,7 @@ internal static class ExchangeEndpoints
         ExchangeSettings settings = exchange.Settings;
         return new ExchangeResponse(
             $"{exchange.Name}", $"{settings.Type}".ToLowerInvariant(),
-            settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal);
+            settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal,
+            settings.IsDelayed, exchange.Messages);
     }
 }

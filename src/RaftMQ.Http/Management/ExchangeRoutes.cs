@@ -29,6 +29,17 @@ internal static class ExchangeRoutes
     /// <summary>The default exchange of a virtual host.</summary>
     private static ExchangeInfo Default(uint host) => new(host, default, new ExchangeSettings(ExchangeType.Direct), 0);
 
+    private static JsonObject Describe(ExchangeInfo exchange, string host)
+    {
+        JsonObject described = QueueJson.Of(exchange, host);
+        if (exchange.Settings.IsDelayed || exchange.Messages > 0)
+        {
+            described["messages_delayed"] = exchange.Messages;
+        }
+
+        return described;
+    }
+
     private static async Task ListAsync(HttpContext context)
     {
         var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
@@ -42,7 +53,7 @@ internal static class ExchangeRoutes
             all.Concat(hosts.Keys.Select(Default)).OrderBy(exchange => hosts[exchange.VirtualHost], StringComparer.Ordinal)
                 .ThenBy(exchange => exchange.Name.ToString(), StringComparer.Ordinal),
             exchange => exchange.Name.ToString(),
-            exchange => addStatistics(QueueJson.Of(exchange, hosts[exchange.VirtualHost]), exchange));
+            exchange => addStatistics(Describe(exchange, hosts[exchange.VirtualHost]), exchange));
     }
 
     private static async Task GetAsync(HttpContext context)
@@ -54,7 +65,7 @@ internal static class ExchangeRoutes
                 ?? throw ManagementPaths.NotFound($"no exchange '{name}'");
         Func<JsonObject, ExchangeInfo, JsonObject> addStatistics = await StatisticsJson.ReadExchangesAsync(
             context, async session => await session.FindExchangeStatisticsAsync(host.Id, name) is { } found ? [found] : []);
-        JsonObject described = addStatistics(QueueJson.Of(info, host.Name.ToString()), info);
+        JsonObject described = addStatistics(Describe(info, host.Name.ToString()), info);
         ManagementResponse.Write(context, ListQuery.Read(context.Request).Select(described));
     }
 

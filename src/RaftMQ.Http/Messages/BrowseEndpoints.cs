@@ -21,6 +21,12 @@ internal static class BrowseEndpoints
         api.MapDelete("/v1/queues/{queue}/messages/{handle}", DeleteMessageAsync);
         api.MapPost("/v1/queues/{queue}/messages/{handle}/redrive", RedriveMessageAsync);
         api.MapPost("/v1/queues/{queue}/messages/{handle}/move", MoveMessageAsync);
+
+        api = routes.MapFeature("Exchanges").InVirtualHost().Requires(Requirement.UsesVirtualHost);
+        api.MapGet("/v1/exchanges/{exchange}/messages", PeekDelayedMessagesAsync).AndHead().Produces<PeekResponse>();
+        api.MapGet("/v1/exchanges/{exchange}/messages/{handle}", GetDelayedMessageAsync).AndHead().Produces<PeekResponse>();
+        api.MapDelete("/v1/exchanges/{exchange}/messages/{handle}", DeleteDelayedMessageAsync);
+        api.MapPost("/v1/exchanges/{exchange}/messages/{handle}/send", SendDelayedMessageAsync);
     }
 
     /// <summary>Look at messages and leave them where they are.</summary>
@@ -28,19 +34,13 @@ internal static class BrowseEndpoints
     /// <param name="limit">The maximum number of messages in the response.</param>
     /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
     /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
-    internal static async Task PeekMessagesAsync(
+    internal static Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
         [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
         [Range(1, 100)] int limit = 10, [Range(0, BrokerSession.MaxPeekBytes)] int maxBodyBytes = 1024,
-        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null)
-    {
-        (QueueName name, MessageState wanted) = (session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true));
-        (List<PeekedMessage> found, int searched) = search is null ? ([.. await session.PeekAsync(name, wanted, limit)], 0)
-            : await session.SearchAsync(name, wanted, search, limit);
-        await MessageWriter.SendAsync(
-            context, [.. found.Select(each => Show(each, maxBodyBytes, session.Calendar))],
-            search is null ? "" : $",\"searched\":{searched}");
-    }
+        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) => PeekAsync(
+        context, session, session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, maxBodyBytes,
+        search);
 
     /// <summary>Look at one message, with its whole payload.</summary>
     internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle) =>
@@ -50,22 +50,63 @@ internal static class BrowseEndpoints
     /// <summary>Delete a message that no consumer holds.</summary>
     internal static Task<Ok<EmptyResponse>> DeleteMessageAsync(
         BrokerSession session, string queue, string handle, IdempotencyKey key) =>
-        ChangeAsync(session, queue, handle, MessageAction.Delete, key);
+        ChangeAsync(session, session.QueueNamed(queue), handle, MessageAction.Delete, key);
 
     /// <summary>Make a parked message ready again, or end the delay of a retry.</summary>
     internal static Task<Ok<EmptyResponse>> RedriveMessageAsync(
         BrokerSession session, string queue, string handle, IdempotencyKey key) =>
-        ChangeAsync(session, queue, handle, MessageAction.Redrive, key);
+        ChangeAsync(session, session.QueueNamed(queue), handle, MessageAction.Redrive, key);
 
     /// <summary>Move a message that no consumer holds to the end of a queue.</summary>
     internal static Task<Ok<EmptyResponse>> MoveMessageAsync(
         BrokerSession session, string queue, string handle, JsonBody<MoveMessageRequest> body, IdempotencyKey key) =>
-        ChangeAsync(session, queue, handle, MessageAction.Move, key, body.Value.Queue);
+        ChangeAsync(session, session.QueueNamed(queue), handle, MessageAction.Move, key, body.Value.Queue);
+
+    /// <summary>Look at the messages that wait in a delayed exchange, the earliest first.</summary>
+    /// <param name="limit">The maximum number of messages in the response.</param>
+    /// <param name="maxBodyBytes">The maximum number of bytes that are shown of each payload. Longer payloads are cut.</param>
+    /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
+    internal static Task PeekDelayedMessagesAsync(
+        HttpContext context, BrokerSession session, string exchange, [Range(1, 100)] int limit = 10,
+        [Range(0, BrokerSession.MaxPeekBytes)] int maxBodyBytes = 1024,
+        [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) =>
+        PeekAsync(context, session, DelayQueueOf(session, exchange), MessageState.Delayed, limit, maxBodyBytes, search);
+
+    /// <summary>Look at one message of a delayed exchange, with its whole payload.</summary>
+    internal static async Task GetDelayedMessageAsync(HttpContext context, BrokerSession session, string exchange, string handle)
+    {
+        PeekedMessage message = await session.PeekAsync(DelayQueueOf(session, exchange), Parse(handle));
+        await MessageWriter.SendAsync(context, [Show(message, int.MaxValue, session.Calendar)]);
+    }
+
+    /// <summary>Delete a message that waits in a delayed exchange.</summary>
+    internal static Task<Ok<EmptyResponse>> DeleteDelayedMessageAsync(
+        BrokerSession session, string exchange, string handle, IdempotencyKey key) =>
+        ChangeAsync(session, DelayQueueOf(session, exchange), handle, MessageAction.Delete, key);
+
+    /// <summary>End the delay of a message in a delayed exchange, so that it is routed now.</summary>
+    internal static Task<Ok<EmptyResponse>> SendDelayedMessageAsync(
+        BrokerSession session, string exchange, string handle, IdempotencyKey key) =>
+        ChangeAsync(session, DelayQueueOf(session, exchange), handle, MessageAction.Redrive, key);
+
+    private static QueueName DelayQueueOf(BrokerSession session, string exchange) =>
+        QueueName.OfExchange(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
+
+    private static async Task PeekAsync(
+        HttpContext context, BrokerSession session, QueueName name, MessageState wanted, int limit, int maxBodyBytes,
+        string? search)
+    {
+        (List<PeekedMessage> found, int searched) = search is null ? ([.. await session.PeekAsync(name, wanted, limit)], 0)
+            : await session.SearchAsync(name, wanted, search, limit);
+        await MessageWriter.SendAsync(
+            context, [.. found.Select(each => Show(each, maxBodyBytes, session.Calendar))],
+            search is null ? "" : $",\"searched\":{searched}");
+    }
 
     private static async Task<Ok<EmptyResponse>> ChangeAsync(
-        BrokerSession session, string queue, string handle, MessageAction action, IdempotencyKey key, string target = "")
+        BrokerSession session, QueueName queue, string handle, MessageAction action, IdempotencyKey key, string target = "")
     {
-        await session.ChangeMessageAsync(session.QueueNamed(queue), Parse(handle), action, key.Text, Utf8Text.Of(target));
+        await session.ChangeMessageAsync(queue, Parse(handle), action, key.Text, Utf8Text.Of(target));
         return TypedResults.Ok(new EmptyResponse());
     }
 

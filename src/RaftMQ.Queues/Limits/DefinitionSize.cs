@@ -25,9 +25,12 @@ public readonly record struct DefinitionSize(Resource Resource, int Amount, int 
     public static DefinitionSize Of(QueueName name, QueueDeclaration declaration) =>
         new(Resource.Queues, 1, QueueTable.MemoryBytesOf(name, declaration));
 
-    /// <summary>The size of an exchange.</summary>
-    public static DefinitionSize Of(Utf8Text name, ExchangeSettings settings) =>
-        new(Resource.Exchanges, 1, Exchange.MemoryBytesOf(name, settings));
+    /// <summary>The size of an exchange. A delayed exchange counts twice, because its delay queue may outlive it.</summary>
+    public static DefinitionSize Of(Utf8Text name, ExchangeSettings settings) => new(
+        Resource.Exchanges,
+        settings.IsDelayed ? 2 : 1,
+        Exchange.MemoryBytesOf(name, settings)
+            + (settings.IsDelayed ? QueueTable.MemoryBytesOf(new(name.Bytes), Exchange.DelayQueueDeclaration) : 0));
 
     /// <summary>The size of a binding. Its memory is an upper bound, because the ids are not known yet.</summary>
     public static DefinitionSize Of(ExchangeType source, Utf8Text routingKey, FieldTable arguments) => new(

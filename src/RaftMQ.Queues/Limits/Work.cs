@@ -38,4 +38,7 @@ public static class Work
     /// The number of bytes that cost one more step, for example in the name and value of a header that is compared.
     /// </summary>
     public const int BytesPerStep = 128;
+
+    /// <summary>The bytes of properties that one step searches for a header. A header has at least 2 bytes.</summary>
+    public const int HeaderBytesPerStep = 8;
 }

@@ -5,7 +5,9 @@ using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Deletes, redrives or moves one message that no client holds.</summary>
+/// <summary>
+/// Deletes, redrives or moves one message that no client holds. In a delayed exchange, a redrive makes the message due now.
+/// </summary>
 /// <param name="Target">For a move, the name of a queue in the same virtual host.</param>
 public readonly record struct ChangeMessage(
     QueueName Queue, MessageHandle Handle, MessageAction Action, Utf8Text Target = default) : IOperation<ChangeMessage>
@@ -23,12 +25,18 @@ public readonly record struct ChangeMessage(
     string? IOperation.QueueText => Queue.ToString();
 
     string? IOperation.MissingPermission(IRights rights) => rights.MissingOnQueue(Access.Read, Queue)
-        ?? (Action == MessageAction.Move ? rights.MissingToPublish(Queue.VirtualHost, default, Target) : null);
+        ?? Action switch
+        {
+            MessageAction.Move => rights.MissingToPublish(Queue.VirtualHost, default, Target),
+            MessageAction.Redrive when Queue.IsOfExchange => rights.MissingOnQueue(Access.Write, Queue),
+            _ => null,
+        };
 
     AuditedChange IOperation.ChangeOf(in RequestResult result) =>
         new($"{Handle} of {Queue}{(Target.IsEmpty ? "" : $" to {Target}")}", Queue.VirtualHost)
         {
-            Action = $"{Action}-message".ToLowerInvariant(),
+            Action = !Queue.IsOfExchange ? $"{Action}-message".ToLowerInvariant()
+                : $"{(Action == MessageAction.Redrive ? "send" : "delete")}-delayed-message",
         };
 
     RequestResult IOperation.Execute(RequestRules rules) => rules.Purging.Execute(this);
@@ -36,6 +44,7 @@ public readonly record struct ChangeMessage(
     void IOperation.Write(PayloadWriter writer)
     {
         writer.Name(Queue);
+        writer.Flag(Queue.IsOfExchange);
         writer.Number(Handle.QueueId);
         writer.UInt64(Handle.Position);
         writer.Number((long)Action);
@@ -43,6 +52,6 @@ public readonly record struct ChangeMessage(
     }
 
     static ChangeMessage IOperation<ChangeMessage>.Read(ref PayloadReader reader) => new(
-        reader.Name(), new MessageHandle(reader.SmallNumber(), reader.UInt64()),
+        reader.Name() with { IsOfExchange = reader.Flag() }, new MessageHandle(reader.SmallNumber(), reader.UInt64()),
         (MessageAction)reader.Number((long)MessageAction.Move), reader.Text());
 }

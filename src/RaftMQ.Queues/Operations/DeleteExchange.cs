@@ -12,6 +12,12 @@ public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange
     /// <summary>Whether the request is refused if the exchange is the source of a binding.</summary>
     public bool IfUnused { get; init; }
 
+    /// <summary>
+    /// Whether the messages that wait in the exchange are deleted, too. Otherwise they stay, as with RabbitMQ's plugin: when they
+    /// are due, an exchange of the same name routes them, if there is one.
+    /// </summary>
+    public bool DeletesMessages { get; init; }
+
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteExchange;
 
@@ -35,8 +41,9 @@ public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange
         writer.Number(VirtualHost);
         writer.Text(Exchange);
         writer.Flag(IfUnused);
+        writer.Flag(DeletesMessages);
     }
 
     static DeleteExchange IOperation<DeleteExchange>.Read(ref PayloadReader reader) =>
-        new(reader.SmallNumber(), reader.Text()) { IfUnused = reader.Flag() };
+        new(reader.SmallNumber(), reader.Text()) { IfUnused = reader.Flag(), DeletesMessages = reader.Flag() };
 }

@@ -21,7 +21,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     private const byte HasPriority = 16;
     private const byte HasMayBePartial = 32;
     private const byte HasHeaderKeys = 64;
-    private const byte HasDelayByExchange = 128;
 
     /// <summary>The id of the virtual host.</summary>
     public uint VirtualHost { get; init; }
@@ -35,7 +34,10 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// </summary>
     public long? TimeToLiveMs { get; init; }
 
-    /// <summary>How long the message is delayed, in milliseconds.</summary>
+    /// <summary>
+    /// How long the message is delayed, in milliseconds. It waits in each queue and each delayed exchange that it reaches. With
+    /// 0, a delayed exchange obeys the <see cref="DelayHeader"/>.
+    /// </summary>
     public long DelayMs { get; init; }
 
     /// <summary>
@@ -56,11 +58,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
 
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
-
-    /// <summary>
-    /// Whether <see cref="DelayMs"/> comes from the header <c>x-delay</c>, which only a delayed exchange obeys.
-    /// </summary>
-    public bool IsDelayByExchange { get; init; }
 
     /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Publish;
@@ -88,8 +85,7 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     {
         int flags = (TimeToLiveMs is null ? 0 : HasTimeToLive) | (DelayMs == 0 ? 0 : HasDelay)
             | (Id.IsEmpty ? 0 : HasId) | (MustRoute ? HasMustRoute : 0) | (Priority == 0 ? 0 : HasPriority)
-            | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0)
-            | (IsDelayByExchange ? HasDelayByExchange : 0);
+            | (MayBePartial ? HasMayBePartial : 0) | (HasMoreKeys ? HasHeaderKeys : 0);
         writer.Byte((byte)flags);
         writer.Number(VirtualHost);
         if (Priority != 0)
@@ -134,7 +130,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
             MustRoute = (flags & HasMustRoute) != 0,
             MayBePartial = (flags & HasMayBePartial) != 0,
             HasMoreKeys = (flags & HasHeaderKeys) != 0,
-            IsDelayByExchange = (flags & HasDelayByExchange) != 0,
         };
     }
 

@@ -126,6 +126,12 @@ internal enum DeadLetterOutcome : byte
     /// </summary>
     TargetGone,
 
+    /// <summary>No binding matches a message that was due in a delayed exchange. The message is removed.</summary>
+    Unroutable,
+
+    /// <summary>All targets of a due message know its deduplication id. The message is removed.</summary>
+    Duplicate,
+
     /// <summary>Routing takes more than <see cref="EngineLimits.MaxWorkPerRequest"/>. The dead letter is parked.</summary>
     TooMuchWork,
 

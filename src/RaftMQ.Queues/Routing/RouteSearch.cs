@@ -38,8 +38,11 @@ internal sealed class RouteSearch
 
     public long Steps { get; private set; }
 
-    /// <summary>Whether the result depends on the headers.</summary>
-    public bool HasReadHeaders => _table is not null;
+    /// <summary>The delay of the message; null until a delayed exchange has asked for it.</summary>
+    public long? DelayMs { get; private set; }
+
+    /// <summary>Whether the result depends on the headers, or on the delay.</summary>
+    public bool HasReadHeaders => _table is not null || DelayMs is not null;
 
     private FieldTable Table => _table ??= MessageProperties.TryRead(_envelope.Properties ?? default, out MessageProperties read)
         ? read.Headers ?? default
@@ -48,6 +51,19 @@ internal sealed class RouteSearch
     /// <summary>Adds steps to the cost of the search.</summary>
     /// <returns>False if the search must be aborted.</returns>
     public bool TrySpend(long steps) => (Steps += steps) <= _maxSteps;
+
+    /// <summary>Whether a delayed exchange holds the message.</summary>
+    public bool MustWait()
+    {
+        if (_envelope.MayWait && DelayMs is null)
+        {
+            DelayMs = _envelope.DelayMs > 0 ? _envelope.DelayMs : DelayHeader.DelayMsIn(Table);
+            TrySpend((_envelope.Properties?.Length ?? 0) / Work.HeaderBytesPerStep);
+        }
+
+        TrySpend(DelayMs > 0 ? Work.Visit : 0);
+        return DelayMs > 0;
+    }
 
     /// <summary>
     /// Sets <see cref="Found"/> to the matching bindings of an exchange. A binding may be listed several times.
@@ -103,7 +119,8 @@ internal sealed class RouteSearch
                 TrySpend(Work.Comparison);
                 if (!RoutingHeaders.IsHidden(field))
                 {
-                    fields.TryAdd(new Utf8Text(field.Name), field);
+                    Field seen = _envelope.DeadLetter is { WasDelayed: true } ? DelayHeader.Negated(field) : field;
+                    fields.TryAdd(new Utf8Text(field.Name), seen);
                 }
             }
         }

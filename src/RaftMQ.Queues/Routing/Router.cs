@@ -7,22 +7,30 @@ namespace RaftMQ.Queues.Routing;
 /// <param name="Steps">The work of the search, even if the result was cached. A value above the budget means that the search was
 /// aborted and found no queue.</param>
 /// <param name="NeedsHeaders">Whether the route depends on headers that are not known. Then no queue is returned.</param>
-internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false);
+/// <param name="DelayMs">How long the delay queues on the route hold the message; 0 if the route has none.</param>
+internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false, long DelayMs = 0);
 
 /// <summary>The parts of a published message or a dead letter that decide its route.</summary>
 /// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Exchange">The first exchange; empty for the default exchange.</param>
 /// <param name="Properties">The properties in AMQP's encoding; null if they are not known.</param>
 /// <param name="HasMoreKeys">Whether the headers CC and BCC are routing keys, too.</param>
-/// <param name="DeadLetter">The origin if the message is a dead letter; otherwise null. Headers exchanges also match the death
+/// <param name="DeadLetter">The origin of a dead letter or a due message; otherwise null. Headers exchanges also match the death
 /// headers of this origin.</param>
 internal readonly record struct Envelope(
     uint VirtualHost, Utf8Text Exchange, Utf8Text RoutingKey, ReadOnlyMemory<byte>? Properties, bool HasMoreKeys,
-    Origin? DeadLetter = null);
+    Origin? DeadLetter = null)
+{
+    /// <summary>Whether the route ends at a delayed exchange if the message has a delay.</summary>
+    public bool MayWait { get; init; }
+
+    /// <inheritdoc cref="Operations.Publish.DelayMs"/>
+    public long DelayMs { get; init; }
+}
 
 /// <summary>
 /// Finds the queues that get a message. Most messages have a routing key that was used before, so the results are cached until an
-/// exchange or binding changes. Results that depend on headers are not cached.
+/// exchange or binding changes. Results that depend on headers or on the delay are not cached.
 /// </summary>
 internal sealed class Router(EngineState state)
 {
@@ -34,7 +42,7 @@ internal sealed class Router(EngineState state)
 
     private static readonly Comparison<Queue> ById = (a, b) => a.Id.CompareTo(b.Id);
 
-    private readonly Dictionary<(uint Exchange, Utf8Text RoutingKey), (Queue[] Queues, long Steps)> _cache = [];
+    private readonly Dictionary<(uint Exchange, Utf8Text RoutingKey, bool MayWait), (Queue[] Queues, long Steps)> _cache = [];
     private long _cacheBytes;
     private ulong _version;
 
@@ -63,15 +71,16 @@ internal sealed class Router(EngineState state)
             (_cacheBytes, _version) = (0, state.Topology.Version);
         }
 
-        (long maxSteps, bool needsHeaders) = (state.Limits.MaxWorkPerRequest, false);
-        if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Id, envelope.RoutingKey), out var found))
+        (long maxSteps, bool needsHeaders, long delayMs) = (state.Limits.MaxWorkPerRequest, false, 0);
+        if (envelope.HasMoreKeys || !_cache.TryGetValue((first!.Id, envelope.RoutingKey, envelope.MayWait), out var found))
         {
             var search = new RouteSearch(envelope, maxSteps);
             found = (first is null ? FindByName(envelope.VirtualHost, search) : Search(first, search), search.Steps);
             needsHeaders = search.HasReadHeaders && envelope.Properties is null && found.Steps <= maxSteps;
+            delayMs = search.DelayMs ?? 0;
             if (!search.HasReadHeaders && found.Steps <= maxSteps)
             {
-                _cache.Add((first!.Id, envelope.RoutingKey.Copy()), found);
+                _cache.Add((first!.Id, envelope.RoutingKey.Copy(), envelope.MayWait), found);
                 _cacheBytes += RouteBytes + envelope.RoutingKey.Bytes.Length + (found.Queues.Length * sizeof(long));
             }
         }
@@ -79,7 +88,7 @@ internal sealed class Router(EngineState state)
         // For an aborted search, report the budget plus one. The exact count depends on the order of the bindings, which may
         // differ between nodes.
         queues.AddRange(found.Steps <= maxSteps && !needsHeaders ? found.Queues : []);
-        return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders);
+        return new Route(HasExchange: true, Math.Min(found.Steps, maxSteps + 1), needsHeaders, delayMs);
     }
 
     private static Queue[] InOrder(HashSet<Queue> queues)
@@ -104,6 +113,13 @@ internal sealed class Router(EngineState state)
         var waiting = new Queue<Exchange>([first]);
         while (waiting.TryDequeue(out Exchange? exchange))
         {
+            // Only a virtual host that is being deleted has a delayed exchange without its delay queue.
+            if (exchange.Settings.IsDelayed && search.MustWait() && state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
+            {
+                queues.Add(delayQueue);
+                continue;
+            }
+
             if (!search.TryFindBindings(exchange))
             {
                 return [];

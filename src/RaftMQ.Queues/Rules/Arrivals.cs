@@ -21,7 +21,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
     public void Add(Queue queue, Message message, Origin? origin, ulong? group, ulong holder = 0, long untilMs = 0)
     {
         queue.Counters = queue.Counters with { Published = queue.Counters.Published + 1 };
-        queue.Host.Counters.Enqueued++;
+        queue.Host.Counters.Enqueued += queue.IsDelayQueue ? 0 : 1;
         scope.Messages++;
         scope.Work += Work.Copy;
         scope.Change(queue);
@@ -38,7 +38,7 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
         {
             // A stream has no delays, and no message expires before an older one. So its times never fall, and it has no gaps.
             // The content has the exchange and the routing key, so a plain origin would only cost memory.
-            origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? origin : null;
+            origin = origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true } ? origin : null;
             (message, holder) = (message.Renewed(state.NowMs, hasOrigin: origin is not null), 0);
         }
         else if (!queue.IsNative)
@@ -46,7 +46,15 @@ internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping g
             message = message.ExpiringWithin(queue.Settings.TimeToLiveMs);
         }
 
-        Store(queue, message, origin, queue.Settings.MaxPerGroup > 0 ? group : null, holder, untilMs);
+        Store(queue, message, origin, queue.StoresGroups ? group : null, holder, untilMs);
+    }
+
+    /// <summary>Adds a message to a delay queue. The message keeps its time to live, which begins in the final queues.</summary>
+    public void Delay(Queue queue, in Message message, Origin origin, ulong? group, long delayMs)
+    {
+        long dueMs = Math.Min(state.NowMs + delayMs, Message.MaxTimeMs);
+        Message waiting = message.Renewed(dueMs, hasOrigin: true).ExpiringWithin(message.TimeToLiveMs);
+        Add(queue, waiting, origin, group, Holder.Delayed, dueMs);
     }
 
     private void Store(Queue queue, in Message message, Origin? origin, ulong? group, ulong holder, long untilMs)

@@ -35,7 +35,7 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
             done++;
         }
 
-        if (queue.IsAbandoned)
+        if (queue.IsAbandoned || IsUnusedDelayQueue(queue))
         {
             removal.Remove(queue);
         }
@@ -50,6 +50,10 @@ internal sealed class Assignment(EngineState state, RequestScope scope, MessageM
 
         return done;
     }
+
+    /// <summary>A delay queue outlives its exchange until its last message has left.</summary>
+    private bool IsUnusedDelayQueue(Queue queue) => queue is { IsDelayQueue: true, Messages.Count: 0 }
+        && state.Topology.Find(queue.Host.Id, new Utf8Text(queue.Name.Utf8)) is not { Settings.IsDelayed: true };
 
     private bool ServeOne(Queue queue)
     {

@@ -4,8 +4,12 @@ using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Sends dead letters to the dead-letter target of their queue.</summary>
-internal sealed class DeadLetters(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
+/// <summary>
+/// Routes stored messages: dead letters to the dead-letter target of their queue, and the due messages of a delay queue through
+/// its exchange (docs/decisions/0061).
+/// </summary>
+internal sealed class DeadLetters(
+    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication)
 {
     /// <summary>
     /// The retry interval for a dead letter whose route depends on its headers. The interval is long, because each attempt costs
@@ -15,12 +19,23 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
 
     private const int RetryMs = 1_000;
 
+    /// <summary>A delay queue retries about this many messages in <see cref="RetryStepMs"/>, however many of them wait.</summary>
+    private const int RetriesPerStep = 1_000;
+
+    private const int RetryStepMs = 100;
+
     private readonly List<Queue> _targets = [];
 
     /// <summary>
     /// The target queues that are full. For each full target, the source queue keeps a copy of the dead letter and retries later.
     /// </summary>
     private readonly List<Queue> _owed = [];
+
+    /// <inheritdoc cref="Routing.Route.DelayMs"/>
+    private long _delayMs;
+
+    /// <summary>Whether the current message is a copy for one target that was full.</summary>
+    private bool _isOwed;
 
     // The inputs from which the cached origin was computed. Many messages of a queue often become dead letters together, and can
     // then share one origin.
@@ -30,8 +45,9 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     /// <summary>
     /// The log time of the next retry. The time is rounded, so that one entry retries all waiting dead letters.
     /// </summary>
-    public long NextRetryMs(bool needsHeaders = false) =>
-        state.NowMs - (state.NowMs % RetryMs) + (needsHeaders ? RetryWithHeadersMs : RetryMs);
+    public long NextRetryMs(Queue queue, bool needsHeaders = false) =>
+        state.NowMs - (state.NowMs % RetryMs) + (needsHeaders ? RetryWithHeadersMs : RetryMs)
+        + (queue.IsDelayQueue ? queue.Messages.Retried / RetriesPerStep * RetryStepMs : 0);
 
     /// <summary>Sends a message to the dead-letter target of its queue. The caller must have detached the message.</summary>
     /// <param name="message">The message, with the reason of its death.</param>
@@ -98,13 +114,15 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
     {
         _targets.Clear();
         Route route = default;
-        bool isOwed = before is { OwedTo: not 0 };
-        origin = isOwed ? before!.WithOwedTo(0) : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
-        if (!isOwed)
+        _isOwed = before is { OwedTo: not 0 };
+        origin = _isOwed ? before!.WithOwedTo(0)
+            : queue.IsDelayQueue ? before!
+            : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
+        if (!_isOwed)
         {
-            route = router.Find(
-                new Envelope(queue.Name.VirtualHost, origin.Exchange, origin.RoutingKey, properties, origin.HasMoreKeys, origin),
-                _targets);
+            Utf8Text exchange = queue.IsDelayQueue ? new(queue.Name.Utf8) : origin.Exchange;
+            var envelope = new Envelope(queue.Host.Id, exchange, origin.RoutingKey, properties, origin.HasMoreKeys, origin);
+            route = router.Find(envelope with { MayWait = !origin.WasDelayed }, _targets);
         }
         else if (state.Queues.Find(before!.OwedTo) is { } target)
         {
@@ -117,53 +135,107 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         long withCopies = steps + ((long)_targets.Count * (Work.Copy + Work.Queue));
         scope.Work += steps;
         scope.SpendOnDeadLetter(withCopies);
+        _delayMs = route.DelayMs;
         return withCopies > state.Limits.MaxWorkPerRequest ? DeadLetterOutcome.TooMuchWork
             : origin.Deaths.Count > Origin.MaxDeaths ? DeadLetterOutcome.TooManyDeaths
             : route.NeedsHeaders ? DeadLetterOutcome.NeedsHeaders
-            : isOwed && _targets.Count == 0 ? DeadLetterOutcome.TargetGone
+            : _isOwed && _targets.Count == 0 ? DeadLetterOutcome.TargetGone
             : null;
     }
 
     private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)
     {
-        if (!TryChooseTargets(queue.Settings.DeadLetterStrategy, message, origin))
+        long idBytes = 0;
+        DeadLetterOutcome? obstacle = queue.IsDelayQueue ? ChooseTargetsOfDue(message, origin, out idBytes)
+            : TryChooseTargets(queue.Settings.DeadLetterStrategy, message, origin) ? null
+            : DeadLetterOutcome.Refused;
+        if (obstacle is not null)
         {
-            return DeadLetterOutcome.Refused;
+            return obstacle.Value;
         }
 
         // The source queue keeps one copy for each full target, and the origin of that copy contains the target's id. To get an
         // upper bound for the memory, the space check uses the id with the longest encoding.
         int accepting = _targets.Count;
         _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
-        Origin largest = _owed.Count == 0 ? origin : origin.WithOwedTo(uint.MaxValue);
-        if (OutcomeOf(space.CheckMove(_targets, message, largest)) is not DeadLetterOutcome.Sent and var outcome)
+        Origin largest = _delayMs > 0 ? origin.Delayed() : origin;
+        largest = _owed.Count == 0 ? largest : largest.WithOwedTo(uint.MaxValue);
+        if (OutcomeOf(space.CheckMove(_targets, message, largest, idBytes)) is not DeadLetterOutcome.Sent and var outcome)
         {
             return outcome;
         }
 
         Message letter = message.Renewed(state.NowMs, hasOrigin: true)
+            .ExpiringWithin(queue.IsDelayQueue ? message.TimeToLiveMs : null)
             .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
-        Origin? inQuorumQueue = null;
-        for (int i = 0; i < accepting; i++)
-        {
-            Queue to = _targets[i];
-            Origin there = to.Settings.Type == QueueType.Quorum ? inQuorumQueue ??= origin.InQuorumQueue() : origin;
-            Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
-            arrivals.Add(to, copy, there, group, Space.DeadLettersRefused(to) && IsFull(to, message) ? Holder.DeadLetter : 0);
-
-            // Update the indexes now, because the target may be served later in this request.
-            state.Queues.Reindex(to);
-        }
-
+        AddCopies(accepting, letter, origin, group, isDue: queue.IsDelayQueue);
         foreach (Queue full in _owed)
         {
             long steps = (origin.Deaths.Count * Work.Message) + (origin.Encoded.Length / Work.BytesPerStep);
             scope.Work += steps;
             scope.SpendOnDeadLetter(steps);
-            arrivals.Add(queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), group, Holder.Retried, NextRetryMs());
+            arrivals.Add(
+                queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), group, Holder.Retried, NextRetryMs(queue));
         }
 
         return DeadLetterOutcome.Sent;
+    }
+
+    /// <summary>Adds a message to the first <paramref name="count"/> targets.</summary>
+    /// <param name="isDue">Whether the message comes from a delay queue.</param>
+    private void AddCopies(int count, in Message letter, Origin origin, ulong? group, bool isDue)
+    {
+        KeyHash? id = origin.PendingId.IsEmpty ? null : KeyHash.Of(origin.PendingId.Bytes.Span);
+        origin = isDue ? origin.Delayed(id: default) : origin;
+        Origin? inQuorumQueue = null;
+        for (int i = 0; i < count; i++)
+        {
+            Queue to = _targets[i];
+            if (to.IsDelayQueue)
+            {
+                arrivals.Delay(to, letter, origin.Delayed(), group, _delayMs);
+            }
+            else
+            {
+                Origin there = to.Settings.Type == QueueType.Quorum ? inQuorumQueue ??= origin.InQuorumQueue() : origin;
+                Message copy = there.EarlierDeliveries > 0 ? letter.Returned(Message.Flag.Redelivered) : letter;
+                bool isRefused = Space.DeadLettersRefused(to) && IsFull(to, letter);
+                bool isGroupOfKey = group is null && isDue && origin.Deaths.Count == 0 && to.Settings.GroupByRoutingKey;
+                ulong? groupThere = isGroupOfKey ? MessageGroup.IdOf(origin.RoutingKey.Bytes) : group;
+                arrivals.Add(to, copy, there, groupThere, isRefused ? Holder.DeadLetter : 0);
+                if (id is not null && !isRefused)
+                {
+                    deduplication.Remember(to, id.Value, letter);
+                }
+            }
+
+            // Update the indexes now, because the target may be served later in this request.
+            state.Queues.Reindex(to);
+        }
+    }
+
+    /// <summary>
+    /// Removes the targets that know the deduplication id of a due message, and the full targets. A due message forms no cycle,
+    /// because no exchange delays it again.
+    /// </summary>
+    /// <returns>Null if the message leaves, or is replaced by a copy for each full target.</returns>
+    private DeadLetterOutcome? ChooseTargetsOfDue(Message message, Origin origin, out long idBytes)
+    {
+        (int routed, idBytes) = (_targets.Count, 0);
+        RequestResult ids = origin.PendingId.IsEmpty ? default
+            : deduplication.Check(_targets, KeyHash.Of(origin.PendingId.Bytes.Span), out _, out idBytes);
+        if (_targets.Count == 0)
+        {
+            return routed == 0 ? DeadLetterOutcome.Unroutable : DeadLetterOutcome.Duplicate;
+        }
+
+        // A free consumer is no reason to exceed a limit here, because thousands of messages may be due before it gets one.
+        bool MustWaitFor(Queue to) =>
+            space.CheckQueue(to, message.Length, message.BodyLength).Refusal != Refusal.None && !Space.DeadLettersRefused(to);
+        _owed.Clear();
+        _owed.AddRange(_targets.Where(MustWaitFor));
+        _targets.RemoveAll(MustWaitFor);
+        return _isOwed && _owed.Count > 0 ? DeadLetterOutcome.Refused : ids.Refusal == Refusal.None ? null : OutcomeOf(ids);
     }
 
     /// <summary>Removes the targets that would form a cycle, and the full targets.</summary>
@@ -175,7 +247,7 @@ internal sealed class DeadLetters(EngineState state, RequestScope scope, Router 
         for (int i = 0; i < routed; i++)
         {
             Queue to = _targets[i];
-            if (origin.IsCycleTo(new Utf8Text(to.Name.Utf8)))
+            if (!to.IsDelayQueue && origin.IsCycleTo(new Utf8Text(to.Name.Utf8)))
             {
                 continue;
             }

@@ -43,7 +43,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         VirtualHostState? host = state.VirtualHosts.Find(delete.Name);
         Refusal refusal = host is null ? Refusal.NoSuchVirtualHost
             : host.Id == 0 ? Refusal.Reserved
-            : delete.IfEmpty && host.Used(Resource.Queues) > 0 ? Refusal.NotEmpty
+            : delete.IfEmpty && !IsEmpty(host) ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal != Refusal.None)
         {
@@ -93,6 +93,10 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
             ? Replace(policy, null)
             : new RequestResult { Refusal = Refusal.NoSuchPolicy };
 
+    /// <summary>Whether a virtual host has no queue, and no message can be waiting in one of its exchanges.</summary>
+    private bool IsEmpty(VirtualHostState host) =>
+        host.Used(Resource.Queues) == 0 && (state.Queues.FirstOf(host) is null || host.Used(Resource.Messages) == 0);
+
     /// <summary>
     /// Replaces, adds or removes a policy. The method first searches for the queues and exchanges whose policy would change. If
     /// this search exceeds the work limit, the request is refused and nothing changes. The search matches a name against a
@@ -116,7 +120,7 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
         bool hasExchanges = ((former?.Targets ?? 0) | (policy?.Targets ?? 0)).HasFlag(Targets.Exchanges);
         long steps = state.Queues.Count + (hasExchanges ? state.Topology.Exchanges.Count : 0);
         var queues = Rematch(
-            state.Queues.InOrder.Where(queue => queue.Host.Id == host),
+            state.Queues.Visible.Where(queue => queue.Host.Id == host),
             queue => (
                 isOperator ? queue.OperatorPolicy : queue.Policy, RabbitKey.TargetOf(queue.Declaration.Type), queue.Name.Utf8));
         var exchanges = Rematch(

@@ -171,12 +171,20 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
     }
 
     /// <summary>
-    /// Tries to send a dead letter that is waiting or is due for a retry. The caller passes the properties if they are known.
+    /// Tries to send a dead letter that is waiting or is due for a retry, or a due message of a delay queue. The caller passes
+    /// the properties if they are known.
     /// </summary>
     public void SendDeadLetter(Queue queue, in StoredMessage letter, ReadOnlyMemory<byte>? properties = null)
     {
         Detach(queue, letter);
-        GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
+        if (queue.IsDelayQueue)
+        {
+            SendDue(queue, letter, properties);
+        }
+        else
+        {
+            GiveUpNow(queue, letter.Position, letter.Message, isDiscarded: false, properties);
+        }
     }
 
     /// <summary>
@@ -188,8 +196,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         foreach (DeadLetterHeaders letter in route.Letters)
         {
             scope.Work += Work.Visit;
+
+            // In a delay queue, an older message may have become due since the headers were read. It stops no other message.
             if (state.Queues.Find(letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
-                && queue.Messages.TryGetFirstOf(Holder.DeadLetter, 0, out StoredMessage first)
+                && queue.Messages.TryGetFirstOf(
+                    Holder.DeadLetter, queue.IsDelayQueue ? letter.Position : 0, out StoredMessage first)
                 && first.Position == letter.Position)
             {
                 SendDeadLetter(queue, first, letter.Properties);
@@ -246,11 +257,11 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
             case DeadLetterOutcome.NoSpace or DeadLetterOutcome.NoWorkLeft or DeadLetterOutcome.NeedsHeaders:
                 queue.AddDeadLetter(position, message, message.Reason);
                 queue.DeadLettersDueMs = outcome == DeadLetterOutcome.NeedsHeaders ? long.MaxValue
-                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs(properties is not null)
+                    : outcome == DeadLetterOutcome.NoSpace ? deadLetters.NextRetryMs(queue, properties is not null)
                     : state.NowMs + 1;
                 break;
             case DeadLetterOutcome.Refused when strategy == DeadLetterStrategy.AtLeastOnce:
-                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(properties is not null));
+                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, properties is not null));
                 break;
             case DeadLetterOutcome.Refused when mayDrop:
             case DeadLetterOutcome.TargetGone:
@@ -265,6 +276,41 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
                 Remove(queue, position, message, counters with { Expired = counters.Expired + 1 });
                 break;
             case null or DeadLetterOutcome.Refused or DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
+                Park(queue, position, message);
+                break;
+        }
+    }
+
+    /// <summary>Routes a detached message of a delay queue. A message that must wait blocks no other message.</summary>
+    private void SendDue(Queue queue, in StoredMessage due, ReadOnlyMemory<byte>? properties)
+    {
+        (ulong position, Message message) = (due.Position, due.Message);
+        DeadLetterOutcome outcome = deadLetters.Send(queue, position, message, properties);
+        QueueCounters counters = queue.Counters;
+        switch (outcome)
+        {
+            case DeadLetterOutcome.Sent:
+                Remove(queue, position, message, counters with { Moved = counters.Moved + 1 });
+                break;
+            case DeadLetterOutcome.Unroutable or DeadLetterOutcome.Duplicate:
+                Remove(queue, position, message, counters with { Removed = counters.Removed + 1 });
+                state.Unroutable += outcome == DeadLetterOutcome.Unroutable ? 1 : 0;
+                queue.Host.Counters.Dropped += outcome == DeadLetterOutcome.Unroutable ? 1 : 0;
+                break;
+            case DeadLetterOutcome.TargetGone:
+                Drop(queue, position, message);
+                break;
+            case DeadLetterOutcome.NoWorkLeft:
+                queue.Messages.AddHeld(position, message, due.Holder, due.UntilMs);
+                break;
+            case DeadLetterOutcome.NeedsHeaders:
+                queue.Messages.AddHeld(position, message, Holder.DeadLetter, long.MaxValue);
+                queue.DeadLettersDueMs = long.MaxValue;
+                break;
+            case DeadLetterOutcome.Refused or DeadLetterOutcome.NoSpace:
+                queue.Messages.AddHeld(position, message, Holder.Retried, deadLetters.NextRetryMs(queue, properties is not null));
+                break;
+            case DeadLetterOutcome.TooMuchWork or DeadLetterOutcome.TooManyDeaths:
                 Park(queue, position, message);
                 break;
         }

@@ -8,11 +8,9 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes <see cref="Publish"/>.</summary>
-internal sealed class Publishing(EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals)
+internal sealed class Publishing(
+    EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication)
 {
-    /// <summary>The bytes of properties that one step of <see cref="Work"/> searches. A header has at least 2 bytes.</summary>
-    private const int HeaderBytesPerStep = 8;
-
     /// <summary>The queues that get the current message. This list is called the plan.</summary>
     private readonly List<Queue> _targets = [];
     private KeyHash _id;
@@ -29,7 +27,11 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
     /// </summary>
     private RequestResult _full;
 
+    /// <inheritdoc cref="Route.DelayMs"/>
     private long _delayMs;
+
+    /// <summary>The origin of the current message in the delay queues on its route; null if there are none.</summary>
+    private Origin? _delayed;
 
     /// <summary>
     /// The id of the current message's group, and whether it comes from a header instead of the routing key. Valid only if a
@@ -95,7 +97,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return refused;
         }
 
-        MemoryBytes += Space.MemoryBytesOf(_targets, OriginOf(publish));
+        MemoryBytes += Space.MemoryBytesOf(_targets, _delayed ?? OriginOf(publish));
         return space.Check(_targets, publish.Content.EncodedBytes, MemoryBytes);
     }
 
@@ -117,8 +119,8 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
 
         var exchange = new Utf8Text(publish.Content.Exchange);
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        Route route = router.Find(
-            new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys), _targets);
+        var envelope = new Envelope(publish.VirtualHost, exchange, routingKey, publish.Content.Properties, publish.HasMoreKeys);
+        Route route = router.Find(envelope with { MayWait = true, DelayMs = publish.DelayMs }, _targets);
         scope.Work += route.Steps + (_targets.Count * Work.Comparison);
         if (!route.HasExchange)
         {
@@ -133,9 +135,8 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
-        ExchangeSettings? settings = _exchange?.Settings;
-        _delayMs = !publish.IsDelayByExchange || settings is { IsDelayed: true } ? publish.DelayMs : 0;
-        if (settings is { IsInternal: true })
+        (_delayMs, _delayed) = (route.DelayMs, route.DelayMs > 0 ? OriginOf(publish)!.Delayed(new(publish.Id)) : null);
+        if (_exchange is { Settings.IsInternal: true })
         {
             return new RequestResult { Refusal = Refusal.InternalExchange };
         }
@@ -174,7 +175,7 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return new RequestResult { Published = new(firstId, QueueCount: 0), IsDuplicate = _first is not null };
         }
 
-        long published = Math.Min(state.NowMs + _delayMs, Message.MaxTimeMs);
+        long published = Math.Min(state.NowMs + publish.DelayMs, Message.MaxTimeMs);
         (uint length, uint bodyLength) = ((uint)publish.Content.EncodedBytes, (uint)publish.Content.Body.Length);
         Message message = new Message(id.Entry, id.Offset, length, bodyLength, publish.Priority, published)
             .ExpiringWithin(publish.TimeToLiveMs);
@@ -185,25 +186,34 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         {
             bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, length, bodyLength).FullQueue is not null;
             ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
-            ulong holder = isRefused ? Holder.DeadLetter : _delayMs > 0 ? Holder.Delayed : 0;
-            arrivals.Add(queue, message, origin, group, holder, published);
-            if (!isRefused && !publish.Id.IsEmpty && queue.Settings.DeduplicationWindowMs > 0)
+            if (queue.IsDelayQueue)
             {
-                KeyResult result = KeyResult.Of(new Published(id, QueueCount: 0));
-                queue.Ids.Put(queue.Host, _id, result, request: 0, state.NowMs, queue.Settings.DeduplicationWindowMs);
+                arrivals.Delay(queue, message, _delayed!, group, _delayMs);
+                continue;
+            }
+
+            ulong holder = isRefused ? Holder.DeadLetter : publish.DelayMs > 0 ? Holder.Delayed : 0;
+            arrivals.Add(queue, message, origin, group, holder, published);
+            if (!isRefused && !publish.Id.IsEmpty)
+            {
+                deduplication.Remember(queue, _id, message);
             }
         }
 
         return _full with { Refusal = Refusal.None, Published = new(id, _targets.Count) };
     }
 
-    /// <summary>Reads the group of the message if a target has groups. Returns false if its header is invalid.</summary>
+    /// <summary>
+    /// Reads the group of the message if a target stores groups. Returns false if its header is invalid. A delay queue ignores an
+    /// invalid header, because most final queues have no groups.
+    /// </summary>
     private bool TryReadGroup(in MessageContent content)
     {
-        int queues = 0;
+        (int queues, bool mustBeValid) = (0, false);
         foreach (Queue queue in _targets)
         {
-            queues += queue.Settings.MaxPerGroup > 0 ? 1 : 0;
+            queues += queue.StoresGroups ? 1 : 0;
+            mustBeValid |= queue.Settings.MaxPerGroup > 0;
         }
 
         if (queues == 0)
@@ -211,13 +221,13 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
             return true;
         }
 
-        int search = content.Properties.Length / HeaderBytesPerStep;
+        int search = content.Properties.Length / Work.HeaderBytesPerStep;
         scope.Work += search;
         Steps += search + ((long)queues * Work.Group);
         Field? header = MessageGroup.HeaderOf(content);
         bool isValid = header is not { } found || MessageGroup.IsValid(found);
-        _group = (isValid ? MessageGroup.IdOf(header?.Value ?? content.RoutingKey) : 0, header is not null);
-        return isValid;
+        _group = (isValid ? MessageGroup.IdOf(header?.Value ?? content.RoutingKey) : 0, isValid && header is not null);
+        return isValid || !mustBeValid;
     }
 
     /// <summary>Counts the planned message in the statistics of its exchange and its virtual host.</summary>
@@ -276,40 +286,18 @@ internal sealed class Publishing(EngineState state, RequestScope scope, Router r
         }
 
         var routingKey = new Utf8Text(publish.Content.RoutingKey);
-        bool wasDelayed = publish.IsDelayByExchange && _delayMs > 0;
         return _origin is { } last && (last.Exchange, last.RoutingKey) == (exchange, routingKey)
-            && (last.HasMoreKeys, last.WasDelayed) == (publish.HasMoreKeys, wasDelayed)
+            && last.HasMoreKeys == publish.HasMoreKeys
             ? last
-            : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys, wasDelayed);
+            : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys);
     }
 
     /// <summary>Deduplicates: removes from the plan the queues that already know the id of the message.</summary>
     private RequestResult CheckId(in Publish publish)
     {
         _id = KeyHash.Of(publish.Id.Span);
-        (Queue? remembering, int newIds) = (null, 0);
-        scope.Work += _targets.Count * Work.Visit;
-        int kept = 0;
-        for (int i = 0; i < _targets.Count; i++)
-        {
-            Queue queue = _targets[i];
-            long windowMs = queue.Settings.DeduplicationWindowMs;
-            if (windowMs > 0 && queue.Ids.TryGet(_id, state.NowMs, out KeyRecord known))
-            {
-                _first ??= known.Result;
-                continue;
-            }
-
-            _targets[kept++] = queue;
-            if (windowMs > 0)
-            {
-                (remembering, newIds) = (remembering ?? queue, newIds + 1);
-                MemoryBytes += queue.Ids.BytesOfNext(queue.Host, state.NowMs, windowMs);
-            }
-        }
-
-        _targets.RemoveRange(kept, _targets.Count - kept);
-        return remembering is null ? default
-            : KeyedRequests.WithRetry(state.Check(remembering.Host, Resource.DeduplicationIds, newIds), remembering.Ids, state);
+        RequestResult refused = deduplication.Check(_targets, _id, out _first, out long memoryBytes);
+        MemoryBytes += memoryBytes;
+        return refused;
     }
 }

@@ -45,6 +45,7 @@ internal sealed class Purging(
             !queue.Messages.TryGet(change.Handle.Position, out StoredMessage stored) || queue.Id != change.Handle.QueueId
                 ? new() { Refusal = Refusal.NoSuchMessage }
             : stored.State == MessageState.Held ? new() { Refusal = Refusal.MessageHeld }
+            : queue.IsDelayQueue && change.Action == MessageAction.Redrive ? MakeDue(queue, stored)
             : change.Action == MessageAction.Move ? Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost))
             : change.Action == MessageAction.Redrive && stored.Holder != Holder.Parked ? RetryNow(queue, stored)
             : TryTreat(queue, stored, change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge) ? default
@@ -56,6 +57,14 @@ internal sealed class Purging(
 
         scope.Change(queue);
         return new RequestResult { Purged = new(queue.Id, 1) };
+    }
+
+    /// <summary>Ends the wait of a message in an exchange. The next <see cref="AdvanceTime"/> routes it.</summary>
+    private RequestResult MakeDue(Queue queue, in StoredMessage stored)
+    {
+        moves.Detach(queue, stored);
+        queue.Messages.AddHeld(stored.Position, stored.Message, Holder.Delayed, state.NowMs);
+        return default;
     }
 
     /// <summary>Ends the delay of a retry. The message keeps its failures, and its place in its group.</summary>
@@ -73,7 +82,8 @@ internal sealed class Purging(
 
     private RequestResult Move(Queue queue, in StoredMessage stored, QueueName targetName)
     {
-        if (queues.CheckNoStream(targetName).Refusal != Refusal.None || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
+        if (queue.IsDelayQueue
+            || queues.CheckNoStream(targetName).Refusal != Refusal.None || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
         {
             return new RequestResult { Refusal = Refusal.InvalidTarget };
         }

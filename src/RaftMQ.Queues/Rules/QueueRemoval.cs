@@ -27,7 +27,7 @@ internal sealed class QueueRemoval(EngineState state, RequestScope scope)
         QueueCounters counters = queue.Counters;
         state.Deleted = state.Deleted.Plus(counters with { Purged = counters.Purged + queue.Messages.Count });
         state.DeliveredByDeleted += queue.Deliveries.Total;
-        queue.Host.Counters.QueuesDeleted++;
+        queue.Host.Counters.QueuesDeleted += queue.IsDelayQueue ? 0 : 1;
         if (queue.Messages.Shared == 0)
         {
             queue.Messages.Clear();

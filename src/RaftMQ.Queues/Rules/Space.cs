@@ -29,7 +29,7 @@ internal sealed class Space(EngineState state)
         foreach (Queue queue in queues)
         {
             bytes += queue.Messages.BytesOfNext + (origin is null ? 0 : Footprint.OriginReference + origin.MemoryBytes);
-            if (queue.Settings.MaxPerGroup > 0)
+            if (queue.StoresGroups)
             {
                 bytes += queue.Messages.Groups is { Count: > 0 } ? Footprint.GroupMember : QueueGroups.BytesOf(1);
             }
@@ -75,10 +75,11 @@ internal sealed class Space(EngineState state)
     /// <param name="queues">The target queues, at least one.</param>
     /// <param name="message">The message before the move.</param>
     /// <param name="origin">The origin of the message in the target queues.</param>
-    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin) =>
+    /// <param name="idBytes">The memory that the target queues need for the deduplication id.</param>
+    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0) =>
         queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
             : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
-            : CheckMemoryOfMove(queues, message, origin);
+            : CheckMemoryOfMove(queues, message, origin, idBytes);
 
     /// <summary>Whether a queue is within its limits with one more message, whatever its overflow mode.</summary>
     public static bool HasSpaceFor(Queue queue, in Message message) =>
@@ -116,10 +117,10 @@ internal sealed class Space(EngineState state)
     /// consumers, the move may use more of the memory reserve (<see cref="Growth.Definition"/>). This prevents a deadlock: all
     /// messages could wait in a retry queue for memory, while no consumer of the work queue gets a message and frees memory.
     /// </summary>
-    private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin)
+    private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin, long idBytes)
     {
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
-        long bytes = MemoryBytesOf(queues, origin) - freed + _plannedMemory.Added;
+        long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
         bool isIdle = queues is [{ Messages: var target }] && target.Count == target.DeadLetters + target.Retried + target.Parked;
         return state.CheckMemory(queues[0].Host, bytes, isIdle ? Growth.Definition : Growth.Move);
     }

@@ -120,7 +120,7 @@ internal sealed class TimeSteps(
 
     private void EndHold(Queue queue, in StoredMessage held)
     {
-        if (held.Holder == Holder.Retried)
+        if (held.Holder == Holder.Retried || queue.IsDelayQueue)
         {
             moves.SendDeadLetter(queue, held);
             return;

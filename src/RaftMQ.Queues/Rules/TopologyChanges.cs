@@ -6,7 +6,7 @@ using RaftMQ.Queues.State;
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes the operations on exchanges and bindings.</summary>
-internal sealed class TopologyChanges(EngineState state, RequestScope scope)
+internal sealed class TopologyChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     private Topology Topology => state.Topology;
 
@@ -30,7 +30,9 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
         VirtualHostState host = state.VirtualHosts.Find(declare.VirtualHost)!;
         exchange = new Exchange(Topology.FreeExchange, host, declare.Exchange.Copy(), declare.Settings);
-        if (state.CheckDefinition(host, Resource.Exchanges, 1, exchange.MemoryBytes) is { Refusal: not Refusal.None } refused)
+        bool needsDelayQueue = declare.Settings.IsDelayed && state.Queues.Find(exchange.DelayQueue) is null;
+        (_, int amount, int bytes) = DefinitionSize.Of(exchange.Name, declare.Settings with { IsDelayed = needsDelayQueue });
+        if (state.CheckDefinition(host, Resource.Exchanges, amount, bytes) is { Refusal: not Refusal.None } refused)
         {
             return refused;
         }
@@ -38,6 +40,11 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
         Topology.NextExchange = exchange.Id + 1;
         scope.Work += state.Policies.Apply(exchange);
         Topology.Add(exchange);
+        if (needsDelayQueue)
+        {
+            AddDelayQueue(exchange);
+        }
+
         return new RequestResult { Declared = new(0, IsNew: true) };
     }
 
@@ -55,7 +62,21 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
 
         int bindings = exchange!.Bindings.Count(binding => !binding.IsDead);
         Topology.Remove(exchange);
+        if (delete.DeletesMessages && state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
+        {
+            removal.Remove(delayQueue);
+        }
+
         return new RequestResult { ExchangeDeleted = new(bindings) };
+    }
+
+    /// <summary>Lets the delay queue of a deleted exchange be served, which deletes the queue if it is empty.</summary>
+    public void OnDeleted(Exchange exchange)
+    {
+        if (state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
+        {
+            scope.Change(delayQueue);
+        }
     }
 
     public RequestResult Execute(in Bind bind)
@@ -84,6 +105,19 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope)
             : queue?.IsLockedFor(scope.Run, bind.Session) == true ? new RequestResult { Refusal = Refusal.Locked }
             : existing is not null ? Change(existing, bind.Removes)
             : Add(binding);
+    }
+
+    private void AddDelayQueue(Exchange exchange)
+    {
+        var queue = new Queue(state.Memory, exchange.Host, state.Queues.FreeId, exchange.DelayQueue, owner: 0)
+        {
+            Declaration = Exchange.DelayQueueDeclaration,
+            Settings = Exchange.DelayQueueDeclaration.Settings,
+        };
+        state.Queues.NextId = queue.Id + 1;
+        state.Queues.Add(queue);
+        scope.Work += Work.Definition;
+        scope.Change(queue);
     }
 
     private RequestResult Change(Binding existing, bool removes)

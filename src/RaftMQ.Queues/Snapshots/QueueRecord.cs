@@ -65,6 +65,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     {
         writer.Number(Id);
         writer.Name(Name);
+        writer.Flag(Name.IsOfExchange);
         Declared.Write(writer);
         writer.UInt64(Owner);
         Write(writer, Counters);
@@ -88,7 +89,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     public static QueueRecord Read(ref PayloadReader reader)
     {
         uint id = reader.SmallNumber();
-        QueueName name = reader.Name();
+        QueueName name = reader.Name() with { IsOfExchange = reader.Flag() };
         QueueDeclaration declared = QueueDeclaration.Read(ref reader);
         return new QueueRecord(id, name, declared, reader.UInt64(), ReadCounters(ref reader))
         {
@@ -113,7 +114,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
     public Queue Restore(EngineState state)
     {
         // Copy the name, so that it does not keep the snapshot in memory.
-        var name = new QueueName(Name.Utf8.ToArray(), Name.VirtualHost);
+        QueueName name = Name with { Utf8 = Name.Utf8.ToArray() };
         var queue = new Queue(state.Memory, state.VirtualHosts.FindOrDeleted(name.VirtualHost), Id, name, Owner)
         {
             Declaration = Declared,

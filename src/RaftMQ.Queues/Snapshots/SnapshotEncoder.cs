@@ -20,7 +20,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
     private const int MaxAccountHeadBytes = 24;
     private const int MaxRunBytes = 27;
     private const int ConsumerBytes = 64;
-    private const int MaxQueueBytes = 428 + OffsetGaps.MaxEncodedBytes;
+    private const int MaxQueueBytes = 429 + OffsetGaps.MaxEncodedBytes;
     private const int MaxGroupBytes = 10 + 8;
     private const int MaxOffsetBytes = 256 + 9;
 

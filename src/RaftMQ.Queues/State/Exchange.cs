@@ -6,6 +6,10 @@ namespace RaftMQ.Queues.State;
 /// <summary>An exchange with its bindings.</summary>
 internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
+    /// <summary>A delay queue has no limits, and no time to live.</summary>
+    public static QueueDeclaration DelayQueueDeclaration { get; } =
+        new Operations.DeclareQueue(default, QueueSettings.Default).Declaration;
+
     public uint Id => id;
 
     public VirtualHostState Host => host;
@@ -15,6 +19,9 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     public Utf8Text Name => name;
 
     public ExchangeSettings Settings => settings;
+
+    /// <summary>The name of the queue with the messages that wait in this exchange.</summary>
+    public QueueName DelayQueue => QueueName.OfExchange(host.Id, name);
 
     /// <summary>
     /// The policy that applies to the exchange. After the exchange was added to the topology, change the policy only with
@@ -75,7 +82,8 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
         };
     }
 
-    public ExchangeInfo ToInfo() => new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name };
+    public ExchangeInfo ToInfo(Queue? delayQueue) =>
+        new(VirtualHost, name, settings, Outgoing.Count) { Policy = Policy?.Name, Messages = delayQueue?.Messages.Count ?? 0 };
 }
 
 /// <summary>The messages that clients have published to an exchange, and the copies of these messages in queues.</summary>

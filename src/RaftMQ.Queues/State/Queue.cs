@@ -142,6 +142,12 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public bool IsStream => Settings.IsStream;
 
+    /// <inheritdoc cref="QueueName.IsOfExchange"/>
+    public bool IsDelayQueue => name.IsOfExchange;
+
+    /// <summary>Whether the queue stores the groups of new messages. A delay queue keeps them for the final queues.</summary>
+    public bool StoresGroups => Settings.MaxPerGroup > 0 || IsDelayQueue;
+
     /// <summary>Whether the queue follows RaftMQ's own rules, not the rules of a classic or quorum queue.</summary>
     public bool IsNative => Settings.Type == QueueType.Native;
 
@@ -206,9 +212,10 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     /// <summary>
     /// The log time of the next attempt to send a waiting dead letter. Null if no dead letter waits, or if
-    /// <see cref="MaxRetried"/> dead letters are already being retried.
+    /// <see cref="MaxRetried"/> dead letters are already being retried. In a delay queue, retries block no other message.
     /// </summary>
-    public long? NextDeadLetterMs => Messages.DeadLetters > 0 && Messages.Retried < MaxRetried ? DeadLettersDueMs : null;
+    public long? NextDeadLetterMs =>
+        Messages.DeadLetters > 0 && (Messages.Retried < MaxRetried || IsDelayQueue) ? DeadLettersDueMs : null;
 
     /// <summary>
     /// The time to live that the queue applies to its stored messages, in milliseconds. Null for classic and quorum queues,
@@ -320,7 +327,7 @@ internal sealed class Queue(EngineMemory memory, VirtualHostState host, uint id,
 
     public MessageCounts Counts => new()
     {
-        Queues = 1,
+        Queues = IsDelayQueue ? 0 : 1,
         FullQueues = IsFull ? 1 : 0,
         Consumers = Consumers.Subscribed,
         Ready = Messages.Ready + Messages.Isolated,

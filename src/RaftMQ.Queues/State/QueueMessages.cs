@@ -308,6 +308,20 @@ internal sealed class QueueMessages
         _ => HeldBy(Holder.Isolated).Concat(InReadyOrder()),
     };
 
+    /// <summary>The messages of a delay queue: first those that are overdue and have no deadline, then by deadline.</summary>
+    public IEnumerable<StoredMessage> ByDeadline()
+    {
+        foreach (StoredMessage overdue in HeldBy(Holder.Parked).Concat(HeldBy(Holder.DeadLetter)))
+        {
+            yield return overdue;
+        }
+
+        for (Pair at = default; _deadlines.TryGetFrom(at.First, at.Second + 1, out at) && TryGet(at.Second, out var held);)
+        {
+            yield return held;
+        }
+    }
+
     /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
         + (Groups?.ComputeHash() ?? 0);

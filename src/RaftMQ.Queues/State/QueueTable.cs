@@ -71,7 +71,7 @@ internal sealed class QueueTable(EngineMemory memory)
             return;
         }
 
-        queue.Host.Count(Resource.Queues, 1);
+        queue.Host.Count(ResourceOf(queue), 1);
         _byHost.Add(queue.Host.Id, queue.Id);
         _byName.Add(queue.Name, queue);
         _byId.Add(queue.Id, queue);
@@ -86,7 +86,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public void Remove(Queue queue)
     {
         Reindex(queue, QueueIndexEntry.Nothing);
-        queue.Host.Count(Resource.Queues, -1);
+        queue.Host.Count(ResourceOf(queue), -1);
         _byHost.Remove(queue.Host.Id, queue.Id);
         _byName.RemoveAndShrink(queue.Name);
         _byId.RemoveAndShrink(queue.Id);
@@ -166,6 +166,9 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
+    /// <summary>The queues that clients see, in the order of their creation: all but the delay queues.</summary>
+    public IEnumerable<Queue> Visible => InOrder.Where(queue => !queue.IsDelayQueue);
+
     /// <summary>The first exclusive queue whose owner id is at least <paramref name="owner"/>, or null.</summary>
     public Queue? FirstOwnedFrom(ulong owner) =>
         _byOwner.TryGetFrom(owner, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
@@ -218,6 +221,8 @@ internal sealed class QueueTable(EngineMemory memory)
         NameBytes += sign * NameBytesOf(queue.Name, queue.Declaration);
         queue.Host.Count(Resource.MemoryBytes, sign * MemoryBytesOf(queue.Name, queue.Declaration));
     }
+
+    private static Resource ResourceOf(Queue queue) => queue.IsDelayQueue ? Resource.Exchanges : Resource.Queues;
 
     private static int NameBytesOf(QueueName name, QueueDeclaration declared) => name.Utf8.Length + declared.TextBytes;
 

@@ -37,6 +37,9 @@ internal sealed class Topology(EngineMemory memory)
     private readonly PairSet _bindingsByHost = new(memory.Indexes);
     private long _removedBytes;
 
+    /// <summary>Called after an exchange was deleted, whatever the reason.</summary>
+    public Action<Exchange>? OnDeleted { get; set; }
+
     /// <summary>Whether the current request may remove more bindings.</summary>
     public bool MayRemove => _removedBytes < RemovalBudgetBytes;
 
@@ -196,6 +199,7 @@ internal sealed class Topology(EngineMemory memory)
             _exchangesByHost.Remove(next.VirtualHost, next.Id);
             Count(next, -1);
             next.IsDeleted = true;
+            OnDeleted?.Invoke(next);
             Binding[]? bindings = AllOrNone(next.Bindings);
             if (bindings is null)
             {

@@ -54,7 +54,7 @@ internal static class RightsExtensions
     private static readonly Utf8Text _defaultExchange = Utf8Text.Of("amq.default");
 
     public static string? MissingOnQueue(this IRights rights, Access access, QueueName queue) =>
-        rights.Missing(access, "queue", queue.VirtualHost, queue.Utf8);
+        rights.Missing(access, queue.IsOfExchange ? "exchange" : "queue", queue.VirtualHost, queue.Utf8);
 
     public static string? MissingOnExchange(this IRights rights, Access access, uint virtualHost, Utf8Text name) =>
         rights.Missing(access, "exchange", virtualHost, (name.IsEmpty ? _defaultExchange : name).Bytes);

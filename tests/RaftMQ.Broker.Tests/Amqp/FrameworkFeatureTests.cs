@@ -115,7 +115,7 @@ public sealed class FrameworkFeatureTests
     }
 
     [Theory]
-    [InlineData(300_000, -300_000)]
+    [InlineData(300_000, -300_000L)]
     [InlineData("300000", -300_000L)]
     [InlineData(300_000.7, -300_000L)]
     public async Task A_delayed_message_comes_later_with_a_negative_delay(object delay, object negated)

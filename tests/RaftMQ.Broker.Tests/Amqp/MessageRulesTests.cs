@@ -251,7 +251,7 @@ public sealed class MessageRulesTests : ChannelTest
 
         BasicGetResult ready = await GetAsync("short");
         (ready.Exchange, ready.BasicProperties.Headers!["x-delay"]).ShouldBe(("amq.fanout", 600_000));
-        (await InfoAsync("short")).Delayed.ShouldBe(2);
+        (await InfoAsync("short")).Delayed.ShouldBe(0);
     }
 
     [Theory]

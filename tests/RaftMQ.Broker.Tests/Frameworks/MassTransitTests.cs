@@ -102,6 +102,24 @@ public sealed class MassTransitTests
     }
 
     [Fact]
+    public async Task A_scheduled_publish_reaches_a_subscriber_that_starts_during_the_delay()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync();
+        IBusControl publisher = BusOf(cluster, host => host.UseDelayedMessageScheduler());
+        await using IAsyncDisposable publishing = await RunAsync(publisher);
+        await publisher.CreateDelayedMessageScheduler().SchedulePublish(DateTime.UtcNow.AddHours(1), new OrderPlaced(4711));
+        var arrived = new TaskCompletionSource<int>();
+        await using IAsyncDisposable subscribing = await RunAsync(BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
+            endpoint.Handler<OrderPlaced>(context => Task.FromResult(arrived.TrySetResult(context.Message.Number))))));
+
+        await cluster.Embedded.AdvanceTimeAsync(TimeSpan.FromMinutes(55));
+        arrived.Task.IsCompleted.ShouldBeFalse();
+        await cluster.Embedded.AdvanceTimeAsync(TimeSpan.FromMinutes(5));
+
+        (await arrived.Task.WaitAsync(Patience)).ShouldBe(4711);
+    }
+
+    [Fact]
     public async Task A_policy_and_a_header_keep_each_group_in_order()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

@@ -112,6 +112,38 @@ public sealed class StuckQueueTests(Chromium chromium, SharedCluster shared)
     }
 
     [BrowserFact]
+    public async Task Delayed_messages_are_seen_in_their_exchange_and_sent_now_or_deleted()
+    {
+        ConsoleCluster cluster = await shared.GetAsync();
+        await cluster.SendAsync("PUT /v1/queues/calls");
+        await cluster.SendAsync("PUT /v1/exchanges/tomorrow", new { type = "fanout", delayed = true });
+        await cluster.SendAsync("POST /v1/exchanges/tomorrow/bindings", new { queue = "calls" });
+        foreach (int hours in (int[])[3, 2, 1])
+        {
+            await cluster.SendAsync(
+                "POST /v1/exchanges/tomorrow/messages", new { body = $"{hours} h", delayMs = hours * 3_600_000 });
+        }
+
+        await using Tab tab = await chromium.OpenConsoleAsync(cluster.Url(1), "exchanges/tomorrow");
+        await Expect(tab.Page.Locator(".messages pre")).ToHaveTextAsync(["1 h", "2 h", "3 h"]);
+        IReadOnlyList<string> ids = await tab.Page.Locator(".message > p:first-child > strong").AllInnerTextsAsync();
+        await tab.ShouldLookRightAsync("delayed-exchange");
+
+        await tab.ActAsync($"Send now message {ids[1]}", "is due now");
+        await tab.ActAsync($"Delete message {ids[0]}", "Deleted");
+
+        await Expect(tab.Page.Locator(".messages pre")).ToHaveTextAsync(["3 h"]);
+        (await cluster.NumberAsync("/v1/queues/calls", "ready")).ShouldBe(1);
+        await tab.Link("All exchanges").ClickAsync();
+        await Expect(tab.Page.Locator("main")).ToContainTextAsync("delayed: 1 message");
+        await tab.BeginAsync("Delete tomorrow");
+        await Expect(tab.Page.Locator("dialog")).ToContainTextAsync("It holds 1 delayed message");
+        await tab.Button("Cancel").ClickAsync();
+        await cluster.SendAsync("DELETE /v1/exchanges/tomorrow");
+        await cluster.SendAsync("DELETE /v1/queues/calls");
+    }
+
+    [BrowserFact]
     public async Task A_user_without_the_permission_and_a_held_message_get_a_clear_refusal()
     {
         ConsoleCluster cluster = await shared.GetAsync();

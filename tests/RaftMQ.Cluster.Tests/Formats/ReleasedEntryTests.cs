@@ -40,7 +40,6 @@ public sealed class ReleasedEntryTests
         Plain with { Content = Plain.Content with { Properties = Properties }, MustRoute = true },
         Plain with { MayBePartial = true },
         Plain with { HasMoreKeys = true },
-        Plain with { DelayMs = 2, IsDelayByExchange = true },
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 3_000) { MaxBytes = 4, RemoveAtDeadline = true },
         new Receive(Jobs, MaxMessages: 2, LeaseMs: 0) { Consumer = 3, AutoAck = true, Session = 4, User = 5 },
         Accept,

@@ -15,6 +15,10 @@ public sealed class AllowedDifferenceTests
     }
 
     [Fact]
+    public void The_reference_has_the_same_rows_for_delayed_exchanges() =>
+        RowsBelow("## Delayed exchanges").ShouldBe(AllowedDifference.OfDelays.Select(row => row.Name));
+
+    [Fact]
     public void The_reference_has_the_same_rows_for_streams_and_at_most_eight()
     {
         RowsBelow("## Streams").ShouldBe(AllowedDifference.OfStreams.Select(row => row.Name));

@@ -144,7 +144,10 @@ internal sealed class Comparison
     /// <param name="view">What to compare of each message.</param>
     private void CompareState(QueueEngine engine, Func<ModelMessage, ModelMessage> view)
     {
-        SameItems("queues", engine.Queues(), Model.Queues.Select(ToInfo));
+        SameItems("queues", engine.Queues(), Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(ToInfo));
+        SameItems(
+            "delay queues", engine.CountsOfExchanges().Select(each => (each.Name, each.Counts.Counters)),
+            Model.Queues.Where(queue => queue.Name.IsOfExchange).Select(queue => (queue.Name, queue.Counters)));
         foreach (ModelQueue queue in Model.Queues)
         {
             SameItems($"messages of {queue.Name}",
@@ -180,6 +183,7 @@ internal sealed class Comparison
             exchange.VirtualHost, exchange.Name, exchange.Settings, exchanges.BindingsFrom(exchange).Count())
         {
             Policy = Model.Policies.Of(exchange)?.Name,
+            Messages = Model.Find(exchange.DelayQueue)?.Messages.Count ?? 0,
         }));
         SameItems("bindings", engine.Bindings().Select(Describe), exchanges.Bindings.Select(Describe));
         SameItems("policies", engine.Policies().Select(Describe), Model.Policies.InOrder.Select(Describe));

@@ -83,7 +83,7 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
     {
         QueueName queue = topology.NextQueue();
         uint session = (uint)random.Next(3);
-        if (model.Queues.Count == 0 || random.OneIn(25))
+        if (model.Queues.TrueForAll(each => each.Name.IsOfExchange) || random.OneIn(25))
         {
             var declare = new DeclareQueue(queue, topology.NextSettings(queue), random.OneIn(6) ? session : 0);
             return topology.WithArguments(declare with { MustBeNew = random.OneIn(9) });
@@ -97,6 +97,18 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
         if (model.Exchanges.VirtualHosts.Find(host => host.IsDeleted) is { IsDeleted: true } deleted && random.OneIn(2))
         {
             return new CreateVirtualHost(deleted.Name);
+        }
+
+        if (topology.HasDelays && random.OneIn(25) && model.Queues.Find(each => each.Name.IsOfExchange) is { } delayQueue)
+        {
+            return NextIntervention(delayQueue.Name);
+        }
+
+        // Equal messages are due together, so they have the same id, and can spend the budget of an entry.
+        if (topology.HasDelays && random.OneIn(8))
+        {
+            Publish publish = NextPublish(queue) with { MayBePartial = false, DelayMs = random.Next(1, 20) };
+            return new Transaction([], [publish, publish, publish]);
         }
 
         if (topology.HasStream && random.OneIn(6))
@@ -169,12 +181,17 @@ internal sealed class RandomRequests(RandomChoices random, RandomTopology topolo
             content = content with { Properties = new MessageProperties { ContentType = "t", Headers = headers }.Encode() };
         }
 
+        if (topology.HasDelays && random.OneIn(2))
+        {
+            headers = FieldTable.Join([.. headers, .. topology.NextDelay()]);
+            content = content with { Properties = new MessageProperties { Headers = headers }.Encode() };
+        }
+
         bool hasMoreKeys = random.OneIn(6);
         return new Publish(hasMoreKeys ? content with { Properties = topology.NextProperties() } : content)
         {
             HasMoreKeys = hasMoreKeys,
             MayBePartial = !random.OneIn(3),
-            IsDelayByExchange = random.OneIn(3),
             VirtualHost = isForQueue ? queue.VirtualHost : topology.NextVirtualHost(),
             Priority = (byte)(random.OneIn(3) ? random.Pick(1, 2, 3, 4, 5, 200) : 0),
             TimeToLiveMs = random.OneIn(5) ? random.Next(20) : null,

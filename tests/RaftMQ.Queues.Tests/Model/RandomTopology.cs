@@ -51,6 +51,9 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     /// <summary>Whether the queue b is mostly a stream.</summary>
     public bool HasStream { get; } = seed % 13 < 3;
 
+    /// <summary>Whether most new exchanges are delayed exchanges, and many messages have the header x-delay.</summary>
+    public bool HasDelays => HasExchanges && !HasBroadcast && seed % 17 < 4;
+
     /// <summary>Whether most bindings and dead letters use one fanout exchange, so that a letter has several targets.</summary>
     private bool HasBroadcast => seed % 7 == 0;
 
@@ -63,7 +66,11 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     { VirtualHost = NextVirtualHost() };
 
     public Utf8Text NextExchange() =>
-        Utf8Text.Of(random.OneIn(40) ? "" : HasBroadcast && !random.OneIn(4) ? "amq.fanout" : random.Pick(Exchanges));
+        HasDelays && !random.OneIn(4) ? Utf8Text.Of(random.Pick("x", "x", "y"))
+        : Utf8Text.Of(random.OneIn(40) ? "" : HasBroadcast && !random.OneIn(4) ? "amq.fanout" : random.Pick(Exchanges));
+
+    public FieldTable NextDelay() =>
+        !HasDelays ? default : FieldTable.Of([new("x-delay", random.Pick<object>(1L, 5L, 20L, 60L, "9", 2.5, -5L, "soon"))]);
 
     /// <summary>The name of a queue, or some words.</summary>
     public Utf8Text NextRoutingKey() => random.OneIn(2) ? Utf8Text.Of(random.Pick("a", "b", "c")) : Words("a", "b", "");
@@ -75,7 +82,7 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
     {
         FieldTable keys = FieldTable.Of(((string[])["CC", "BCC"]).Where(_ => random.OneIn(2))
             .Select(name => KeyValuePair.Create<string, object?>(name, (object?[])[$"{NextRoutingKey()}", 7L])));
-        return new MessageProperties { Headers = FieldTable.Join([.. NextHeaders(), .. keys]) }.Encode();
+        return new MessageProperties { Headers = FieldTable.Join([.. NextHeaders(), .. keys, .. NextDelay()]) }.Encode();
     }
 
     /// <summary>An operation on exchanges, policies or virtual hosts.</summary>
@@ -85,7 +92,11 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
         return HasVirtualHosts && which < 4 ? NextHostChange()
             : HasPolicies && (!HasExchanges || which < 9) ? NextPolicyChange()
             : which < 12 ? new DeclareExchange(NextVirtualHost(), NextExchange(), NextExchangeSettings())
-            : which == 12 ? new DeleteExchange(NextVirtualHost(), NextExchange()) { IfUnused = random.OneIn(2) }
+            : which == 12 ? new DeleteExchange(NextVirtualHost(), NextExchange())
+            {
+                IfUnused = random.OneIn(2),
+                DeletesMessages = _labels.Next(2) == 0,
+            }
             : NextBind(session);
     }
 
@@ -211,11 +222,12 @@ internal sealed class RandomTopology(int seed, RandomChoices random, ModelEngine
                 definition, pattern, (PolicyScope)random.Next(6), random.Next(3) - 1, name, isOperator, NextVirtualHost()));
     }
 
-    private ExchangeSettings NextExchangeSettings() => new((ExchangeType)random.Next(1, 5))
+    private ExchangeSettings NextExchangeSettings() => new(
+        HasDelays && random.OneIn(2) ? ExchangeType.Fanout : (ExchangeType)random.Next(1, 5))
     {
         AutoDelete = random.OneIn(4),
         IsInternal = random.OneIn(8),
-        IsDelayed = _labels.Next(3) == 0,
+        IsDelayed = HasDelays && _labels.Next(4) != 0,
         Durable = NextLabel(oneIn: 2),
         Alternate = random.OneIn(3) ? NextExchange() : default,
     };

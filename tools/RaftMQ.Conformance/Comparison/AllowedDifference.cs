@@ -1,4 +1,5 @@
 using static RaftMQ.Conformance.Comparison.Causes;
+using static RaftMQ.Conformance.Comparison.DelayCauses;
 using static RaftMQ.Conformance.Comparison.StreamCauses;
 
 namespace RaftMQ.Conformance.Comparison;
@@ -54,7 +55,17 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         new("stored offsets", "only with an argument that RabbitMQ does not have"),
     ];
 
-    public static IReadOnlyList<AllowedDifference> All { get; } = [.. General, .. OfStreams];
+    public static IReadOnlyList<AllowedDifference> OfDelays { get; } =
+    [
+        new("`mandatory`", "stronger: a stored message is not reported as lost", ReturnsNothing) { EndsProgram = false },
+        new("the alternate exchange", "stronger: no message comes early or twice", AlternatesWhenDue),
+        new("a full target", "stronger: nothing is lost", WaitsForSpace),
+        new("another `x-delayed-type`", "refused loudly", ComparesRoutingType),
+        new("a message that is not yet final", "stronger: nothing is sent twice or after a rollback"),
+        new("unusual values of `x-delay`", "only allows more"),
+    ];
+
+    public static IReadOnlyList<AllowedDifference> All { get; } = [.. OfDelays, .. General, .. OfStreams];
 
     /// <summary>
     /// Whether the comparison of a program ends at this difference, because the difference leaves the brokers in different

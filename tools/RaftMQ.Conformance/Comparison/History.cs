@@ -49,7 +49,8 @@ internal sealed class History(Recording recording)
     /// or if the dead letter is retried.
     /// </summary>
     public bool MayDelayDeadLetters => MayHoldDeadLetters || (AnyQueueHas("dead-letter-exchange") && _accepted.Exists(step =>
-        step.Fields.Text("type") == "headers" || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
+        step.Fields.Text("type") is "headers" or "x-delayed-message"
+        || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
 
     private IEnumerable<Method> Declarations =>
         _accepted.Where(step => step.Name == "queue.declare" && !step.Fields.Flag("passive"));

@@ -167,6 +167,7 @@ internal static class Runner
 
     private static bool HasShortTime(Table fields) => fields.Any(field => field.Value is Table nested
         ? HasShortTime(nested)
+        : field.Key == "x-delay" ? field.Value is double || Setting.IsShortTime(field.Value)
         : field.Key is "expiration" or "x-message-ttl" or "message-ttl" or "x-expires" or "expires"
             && Setting.IsShortTime(field.Value));
 }

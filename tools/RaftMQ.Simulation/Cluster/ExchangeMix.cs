@@ -15,7 +15,7 @@ internal static class ExchangeMix
     private static readonly FieldTable[] _headers =
     [
         FieldTable.Of([new("a", 1L)]),
-        FieldTable.Of([new("a", 1L), new("b", "c")]),
+        FieldTable.Of([new("a", 1L), new("b", "c"), new("x-delay", 300L)]),
         FieldTable.Of([new("x-match", "any"), new("a", 2L), new("b", "c")]),
     ];
 
@@ -41,7 +41,8 @@ internal static class ExchangeMix
     public static ClientRequest DrawChange(RandomSource random, QueueName queue) => random.Below(10) switch
     {
         0 or 1 => ClientRequest.Of(new DeclareExchange(queue.VirtualHost, DrawExchange(random), DrawSettings(random))),
-        2 => ClientRequest.Of(new DeleteExchange(queue.VirtualHost, DrawExchange(random))),
+        2 => ClientRequest.Of(
+            new DeleteExchange(queue.VirtualHost, DrawExchange(random)) { DeletesMessages = random.Percent(50) }),
         3 => ClientRequest.Of(DrawBinding(random, queue) with { Target = DrawExchange(random), ToExchange = true }),
         _ => ClientRequest.Of(DrawBinding(random, queue)),
     };
@@ -52,6 +53,7 @@ internal static class ExchangeMix
         new(random.OneOf<ExchangeType>(Enum.GetValues<ExchangeType>()))
         {
             AutoDelete = random.Percent(20),
+            IsDelayed = random.Percent(50),
             Alternate = random.Percent(20) ? DrawExchange(random) : default,
         };
 }

@@ -26,6 +26,9 @@ internal enum HostileShape
 
     /// <summary>Many topic patterns full of wildcards, and routing keys with many words.</summary>
     Wildcards,
+
+    /// <summary>Many delayed exchanges hold each message, and all route it to the same queues, of which some are full.</summary>
+    DelayedExchanges,
 }
 
 /// <summary>
@@ -69,6 +72,9 @@ internal sealed class HostileTopology
                 break;
             case HostileShape.Wildcards:
                 AddWildcards(size);
+                break;
+            case HostileShape.DelayedExchanges:
+                _properties = AddDelayedExchanges(exchanges: Math.Max(2, size / 30), queues: Math.Clamp(size / 2, 2, 30));
                 break;
         }
     }
@@ -153,6 +159,29 @@ internal sealed class HostileTopology
         {
             AddBinding(0, queue, $"#.{Words("#", "*", "a", "b")}.#");
         }
+    }
+
+    /// <returns>The properties of a message with a delay.</returns>
+    private byte[] AddDelayedExchanges(int exchanges, int queues)
+    {
+        AddExchange(0, ExchangeType.Fanout);
+        for (int i = 0; i < queues; i++)
+        {
+            AddQueue($"h{i}", QueueSettings.Default with { MaxMessages = i % 2 == 0 ? null : 3 });
+        }
+
+        for (int number = 1; number <= exchanges; number++)
+        {
+            var name = Utf8Text.Of(ExchangeOf(number));
+            _declarations.Add(new DeclareExchange(_host, name, new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true }));
+            _declarations.Add(new Bind(_host, Utf8Text.Of(Entrance), name, default) { ToExchange = true });
+            for (int i = 0; i < queues; i++)
+            {
+                AddBinding(number, $"h{i}");
+            }
+        }
+
+        return new MessageProperties { Headers = FieldTable.Of([new("x-delay", 100L)]) }.Encode();
     }
 
     /// <summary>Returns a routing key or pattern of random words. A larger topology gets more words, up to 14.</summary>

@@ -124,7 +124,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         < 15 when Reference?.FindVirtualHost(TopologyMix.Host) is { } host => QueueName.Of($"v{host.Id}", host.Id),
 
         // Sometimes choose the newest queue, because it is often the temporary queue of a session.
-        >= 90 when Reference?.State.Queues.InOrder is [.., var newest] && newest.Name != _topic => newest.Name,
+        >= 90 when Reference?.State.Queues.InOrder is [.., { IsDelayQueue: false } newest] && newest.Name != _topic =>
+            newest.Name,
         _ => QueueName.Of(_queues[1 + random.Below(_queues.Length - 1)]),
     };
 
@@ -140,7 +141,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         ];
         if (full.Length == 0)
         {
-            return null;
+            return DeleteOverdue();
         }
 
         QueueInfo queue = full[random.Below(full.Length)];
@@ -215,9 +216,20 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         _ => ClientRequest.Of(new PurgeQueue(random.OneOf<QueueName>([.. hostile.Queues]))),
     };
 
+    /// <summary>
+    /// Returns a request that deletes an overdue message of a delayed exchange; null if there is none. The target of such a
+    /// message may never have space.
+    /// </summary>
+    private ClientRequest? DeleteOverdue() => Reference?.State.Queues.InOrder.Where(queue => queue.IsDelayQueue)
+        .SelectMany(queue => queue.Messages.HeldBy(Holder.Retried).Concat(queue.Messages.HeldBy(Holder.Parked)).Select(stored =>
+            (ClientRequest?)ClientRequest.Of(new ChangeMessage(queue.Name, new(queue.Id, stored.Position), MessageAction.Delete))))
+        .FirstOrDefault();
+
     /// <summary>Returns what an operator does in the console: pause or resume a queue, or change one of its messages.</summary>
     private ClientRequest DrawIntervention(RandomSource random, QueueName queue, ReadOnlyMemory<byte> key)
     {
+        QueueName delayQueue = QueueName.OfExchange(queue.VirtualHost, ExchangeMix.DrawExchange(random));
+        queue = Reference?.Messages(delayQueue).Any() == true ? delayQueue : queue;
         QueueInfo? found = Reference?.FindQueue(queue);
         StoredMessage[] messages = found is null ? [] : [.. Reference!.Messages(queue).Take(20)];
         if (messages.Length == 0 || random.Percent(25))

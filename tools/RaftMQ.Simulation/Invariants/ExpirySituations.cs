@@ -17,7 +17,7 @@ internal sealed class ExpirySituations(SituationCounts situations, QueueEngine m
     public void BeforeEntry(long timeMs)
     {
         _queues.Clear();
-        _queues.AddRange(machine.State.Queues.InOrder);
+        _queues.AddRange(machine.State.Queues.Visible);
         _due.Clear();
         foreach (Queue queue in _queues)
         {

@@ -94,12 +94,7 @@ internal sealed class ReferenceMachine(Findings findings, CommittedLog committed
     private void RequireAllMessages(ulong index)
     {
         findings.Checks++;
-        QueueCounters all = Machine.DeletedQueues;
-        foreach (QueueInfo queue in Machine.Queues())
-        {
-            all = all.Plus(queue.Counters);
-        }
-
+        QueueCounters all = Machine.State.Queues.InOrder.Aggregate(Machine.DeletedQueues, (sum, each) => sum.Plus(each.Counters));
         long left = all.Accepted + all.Removed + all.Expired + all.Purged + all.Dropped + all.Moved;
         if (all.Published != left + Machine.MessageCount)
         {

@@ -65,7 +65,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     {
         foreach (DeadLetterHeaders letter in route.Letters)
         {
-            if (engine.Queues.Find(each => each.Id == letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
+            ModelQueue? queue = engine.Queues.Find(each => each.Id == letter.Queue);
+            if (queue is { Name.IsOfExchange: true } && queue.Find(letter.Position) is { Holder: Holder.DeadLetter } due)
+            {
+                engine.Delays.Send(queue, due, letter.Properties);
+            }
+            else if (queue is { NextDeadLetterMs: long.MaxValue }
                 && queue.HeldBy(Holder.DeadLetter).First().Position == letter.Position)
             {
                 queue.SendNextDeadLetter(letter.Properties);
@@ -167,16 +172,17 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         };
         FieldTable own = ModelPatterns.HeadersIn(properties ?? default);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(origin.RoutingKey, origin.HasMoreKeys ? own : default);
+        long? delayMs = origin.WasDelayed ? null : DelayHeader.DelayMsIn(own);
         (ModelQueue[] queues, bool hasReadHeaders) =
-            engine.Exchanges.Route(queue.Name.VirtualHost, to.Exchange, keys, FieldTable.Join([.. DeathHeaders(origin), .. own]));
+            engine.Exchanges.Route(queue.Name.VirtualHost, to.Exchange, keys, ModelDelays.HeadersOf(origin, own), delayMs);
         bool hasExchange = to.Exchange.IsEmpty || engine.Exchanges.Find(queue.Name.VirtualHost, to.Exchange) is not null;
         return origin.Deaths.Count > MaxDeaths ? TooManyDeaths
             : properties is null && (hasReadHeaders || (hasExchange && origin.HasMoreKeys)) ? NoHeaders
             : queues.Length == 0 ? "no queue"
-            : Move(queue, message, reason, queues, origin, outcome);
+            : Move(queue, message, reason, queues, origin, outcome, delayMs ?? 0);
     }
 
-    private static FieldTable DeathHeaders(ModelOrigin origin)
+    public static FieldTable DeathHeaders(ModelOrigin origin)
     {
         Death last = origin.Deaths[0] with { Exchange = origin.LastExchange };
         (string Which, Death Death)[] both = [("first", origin.Deaths.First(death => death.IsFirst)), ("last", last)];
@@ -206,12 +212,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// </summary>
     private string? Move(
         ModelQueue from, ModelMessage message, DeathReason reason, ModelQueue[] routed, ModelOrigin origin,
-        DeadLetterOutcome outcome)
+        DeadLetterOutcome outcome, long delayMs = 0)
     {
         DeadLetterStrategy strategy = from.Settings.DeadLetterStrategy;
         Utf8Text[] visited =
             [.. origin.Deaths.TakeWhile(death => death.Reason != DeathReason.Rejected).Select(each => each.Queue)];
-        ModelQueue[] open = [.. routed.Where(to => !visited.Contains(new Utf8Text(to.Name.Utf8)))];
+        ModelQueue[] open = [.. routed.Where(to => to.Name.IsOfExchange || !visited.Contains(new Utf8Text(to.Name.Utf8)))];
         ModelQueue[] full =
         [
             .. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None
@@ -233,6 +239,12 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         ModelMessage letter = CopyOf(message, targets.Length + owed.Length) with { Origin = origin };
         foreach (ModelQueue to in targets)
         {
+            if (to.Name.IsOfExchange)
+            {
+                engine.Delays.Hold(to, letter, delayMs);
+                continue;
+            }
+
             int earlier = to.Settings.Type == QueueType.Quorum ? origin.Rejections : 0;
             to.Add(letter with
             {
@@ -256,7 +268,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// <summary>
     /// Why the shared limits forbid replacing a message with <paramref name="copies"/> copies; null if they allow it.
     /// </summary>
-    private string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
+    public string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
         !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
         : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1).Refusal != Refusal.None ? NoSpace
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace

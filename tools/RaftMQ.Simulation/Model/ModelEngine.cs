@@ -24,7 +24,7 @@ internal sealed class ModelEngine
     {
         (_runs, _time, _consuming, _transactions) = (new(this), new(this), new(this), new(this));
         (Exchanges, Policies, QueueChanges) = (new(this), new(this), new(this));
-        Shared = new(this);
+        (Shared, Delays) = (new(this), new(this));
         (Publishing, DeadLetters, Keys) = (new(this), new(this), new(this, _consuming));
     }
 
@@ -37,6 +37,8 @@ internal sealed class ModelEngine
     public ModelPublishing Publishing { get; }
 
     public ModelDeadLetters DeadLetters { get; }
+
+    public ModelDelays Delays { get; }
 
     public ModelKeyedRequests Keys { get; }
 
@@ -224,6 +226,7 @@ internal sealed class ModelEngine
             }
         }
 
+        Delays.DeleteUnused();
         return result;
     }
 }

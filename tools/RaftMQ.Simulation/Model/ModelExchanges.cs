@@ -42,8 +42,9 @@ internal sealed class ModelExchanges(ModelEngine engine)
     /// <param name="headers">
     /// The headers of the message. A dead letter's own headers are missing until its properties are loaded.
     /// </param>
+    /// <param name="delayMs">The delay that a delayed exchange obeys; null if the message has been delayed before.</param>
     public (ModelQueue[] Queues, bool HasReadHeaders) Route(
-        uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers)
+        uint virtualHost, Utf8Text exchange, Utf8Text[] keys, FieldTable headers, long? delayMs = null)
     {
         var passed = new List<ModelExchange>();
         Utf8Text[] names = exchange.IsEmpty ? keys : [];
@@ -51,6 +52,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         Pass(Find(virtualHost, exchange));
         bool hasReadHeaders = passed.Where(each => each.Settings.Type == ExchangeType.Headers)
             .SelectMany(BindingsFrom).Any(ModelPatterns.AsksForHeaders);
+        hasReadHeaders |= delayMs is not null && passed.Exists(each => each.Settings.IsDelayed);
         return ([.. queues.OrderBy(queue => queue.Id)], hasReadHeaders);
 
         void Pass(ModelExchange? through)
@@ -61,6 +63,12 @@ internal sealed class ModelExchanges(ModelEngine engine)
             }
 
             passed.Add(through);
+            if (through.Settings.IsDelayed && delayMs > 0 && engine.Find(through.DelayQueue) is { } delayQueue)
+            {
+                queues.Add(delayQueue);
+                return;
+            }
+
             BindingInfo[] matching = [.. BindingsFrom(through)
                 .Where(binding => keys.Any(key => ModelPatterns.Matches(binding, through.Settings.Type, key, headers)))];
             foreach (BindingInfo binding in matching)
@@ -118,11 +126,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
         VirtualHostInfo host = VirtualHosts.Find(host => host.Name == delete.Name);
         Refusal refusal = !VirtualHosts.Exists(host => host.Name == delete.Name) ? Refusal.NoSuchVirtualHost
             : host.Id == 0 ? Refusal.Reserved
-            : delete.IfEmpty && engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Id) ? Refusal.NotEmpty
+            : delete.IfEmpty && engine.Queues.Exists(queue => queue.Name.VirtualHost == host.Id
+                && (!queue.Name.IsOfExchange || engine.Shared.Uses(Resource.Messages).Any(use => use.VirtualHost == host.Id)))
+                ? Refusal.NotEmpty
             : Refusal.None;
         if (refusal == Refusal.None)
         {
-            int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Id);
+            int queues = engine.Queues.Count(queue => queue.Name.VirtualHost == host.Id && !queue.Name.IsOfExchange);
             VirtualHosts[VirtualHosts.IndexOf(host)] = host with { IsDeleted = true };
             RemoveContents(host.Id, engine.Limits.WorkPerRequest);
             return new RequestResult { VirtualHostDeleted = new(host.Id, queues) };
@@ -165,7 +175,7 @@ internal sealed class ModelExchanges(ModelEngine engine)
         ModelExchange? existing = Find(declare.VirtualHost, declare.Exchange);
         var exchange = new ModelExchange(declare.VirtualHost, declare.Exchange, declare.Settings);
         ExchangeSettings compared = existing?.Settings.Durable is null || declare.Settings.Durable is null
-            ? declare.Settings with { Durable = existing?.Settings.Durable, IsDelayed = existing?.Settings.IsDelayed == true }
+            ? declare.Settings with { Durable = existing?.Settings.Durable }
             : declare.Settings;
         Refusal refusal = !IsValid(declare.Exchange) ? Refusal.InvalidName
             : !HasVirtualHost(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
@@ -183,9 +193,16 @@ internal sealed class ModelExchanges(ModelEngine engine)
             return new RequestResult { Declared = new(0, IsNew: false) };
         }
 
-        if (engine.Shared.Check(declare.VirtualHost, Resource.Exchanges, 1) is { Refusal: not Refusal.None } refused)
+        bool needsDelayQueue = declare.Settings.IsDelayed && engine.Find(exchange.DelayQueue) is null;
+        if (engine.Shared.Check(declare.VirtualHost, Resource.Exchanges, needsDelayQueue ? 2 : 1)
+            is { Refusal: not Refusal.None } refused)
         {
             return refused;
+        }
+
+        if (needsDelayQueue)
+        {
+            engine.QueueChanges.Add(new DeclareQueue(exchange.DelayQueue, QueueSettings.Default), owner: 0);
         }
 
         All.Add(exchange);
@@ -200,6 +217,15 @@ internal sealed class ModelExchanges(ModelEngine engine)
             : exchange.IsPredefined ? Refusal.Reserved
             : delete.IfUnused && BindingsFrom(exchange).Any() ? Refusal.InUse
             : Refusal.None;
+        if (refusal == Refusal.None && engine.Find(exchange!.DelayQueue) is { Messages.Count: > 0 } delayQueue)
+        {
+            engine.Record(delete.DeletesMessages ? "deletes waiting messages" : "leaves waiting messages");
+            if (delete.DeletesMessages)
+            {
+                engine.QueueChanges.Delete(delayQueue);
+            }
+        }
+
         return refusal == Refusal.None
             ? new RequestResult { ExchangeDeleted = new(Delete(exchange!)) }
             : new RequestResult { Refusal = refusal };

@@ -10,8 +10,9 @@ internal sealed class ModelLimits(ModelEngine engine)
     /// <summary>The virtual host and the amount of each use of a resource. Keys are counted in <see cref="ModelKeys"/>.</summary>
     public IEnumerable<(uint VirtualHost, long Amount)> Uses(Resource resource) => resource switch
     {
-        Resource.Queues => engine.Queues.Select(queue => (queue.Name.VirtualHost, 1L)),
-        Resource.Exchanges => engine.Exchanges.All.Where(each => !each.IsPredefined).Select(each => (each.VirtualHost, 1L)),
+        Resource.Queues => engine.Queues.Select(queue => (queue.Name.VirtualHost, queue.Name.IsOfExchange ? 0L : 1)),
+        Resource.Exchanges => engine.Exchanges.All.Where(each => !each.IsPredefined).Select(each => (each.VirtualHost, 1L))
+            .Concat(engine.Queues.Select(queue => (queue.Name.VirtualHost, queue.Name.IsOfExchange ? 1L : 0))),
         Resource.Bindings => engine.Exchanges.Bindings.Select(binding =>
             (binding.VirtualHost, engine.Exchanges.WeightOf(binding.VirtualHost, binding.Exchange, binding.RoutingKey))),
         Resource.Consumers => engine.Queues.Select(queue => (queue.Name.VirtualHost, (long)queue.Consumers.Count)),

@@ -12,6 +12,9 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
 
     public bool WasDelayed { get; init; }
 
+    /// <summary>The deduplication id of a message that waits in an exchange.</summary>
+    public Utf8Text PendingId { get; init; }
+
     /// <summary>The id of the full queue that this copy of a dead letter waits for, or 0.</summary>
     public uint OwedTo { get; init; }
 
@@ -23,12 +26,14 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
 
     public int EarlierDeliveries { get; init; }
 
-    private object Values => (Exchange, RoutingKey, HasMoreKeys, WasDelayed, OwedTo, LastExchange, Rejections, EarlierDeliveries);
+    private object Values =>
+        (Exchange, RoutingKey, HasMoreKeys, WasDelayed, PendingId, OwedTo, LastExchange, Rejections, EarlierDeliveries);
 
     public static ModelOrigin? Of(Origin? from) => from is null ? null : new(from.Exchange, from.RoutingKey, from.Deaths)
     {
         HasMoreKeys = from.HasMoreKeys,
         WasDelayed = from.WasDelayed,
+        PendingId = from.PendingId,
         OwedTo = from.OwedTo,
         Rejections = from.Rejections,
         EarlierDeliveries = from.EarlierDeliveries,

@@ -92,7 +92,7 @@ internal sealed class ModelPolicies(ModelEngine engine)
     }
 
     private static bool Matches(Policy policy, ModelQueue queue) =>
-        policy.VirtualHost == queue.Name.VirtualHost
+        policy.VirtualHost == queue.Name.VirtualHost && !queue.Name.IsOfExchange
         && policy.Targets.HasFlag(RabbitKey.TargetOf(queue.Declaration.Type))
         && Matches(policy, new Utf8Text(queue.Name.Utf8));
 

@@ -95,13 +95,16 @@ internal sealed class ModelPublishing(ModelEngine engine)
         queues = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         foreach (ModelQueue queue in queues)
         {
-            if (Deduplicates(queue, publish) && !full.Contains(queue))
+            if (queue.Name.IsOfExchange)
             {
-                Ids.Add(new ModelKey(
-                    NameOf(queue, publish), publish.VirtualHost, engine.NowMs, queue.Settings.DeduplicationWindowMs)
-                { Result = new RequestResult { Published = new(id, QueueCount: 0) } });
+                ulong? group = GroupHeaderOf(publish) is { Type: 'S' or 'x', Value.Length: >= 1 and <= 255 } valid
+                    ? MessageGroup.IdOf(valid.Value) : null;
+                engine.Delays.Hold(
+                    queue, message with { Group = group, IsShared = queues.Length > 1 }, DelayMsOf(publish), new(publish.Id));
+                continue;
             }
 
+            Remember(queue, full.Contains(queue) ? default : publish, id);
             queue.Add(message with
             {
                 Group = GroupHeaderOf(publish) is { } header ? MessageGroup.IdOf(header.Value)
@@ -113,6 +116,16 @@ internal sealed class ModelPublishing(ModelEngine engine)
         }
 
         return firstFull with { Refusal = Refusal.None, Published = new(id, queues.Length) };
+    }
+
+    /// <summary>Lets a queue that deduplicates remember the id of a publish, if the publish has one.</summary>
+    public void Remember(ModelQueue queue, Publish publish, MessageId id)
+    {
+        if (Deduplicates(queue, publish))
+        {
+            Ids.Add(new ModelKey(NameOf(queue, publish), publish.VirtualHost, engine.NowMs, queue.Settings.DeduplicationWindowMs)
+            { Result = new RequestResult { Published = new(id, QueueCount: 0) } });
+        }
     }
 
     /// <summary>Whether a full queue dead-letters the messages that it refuses.</summary>
@@ -145,8 +158,7 @@ internal sealed class ModelPublishing(ModelEngine engine)
     private ModelMessage MessageOf(Publish publish)
     {
         MessageContent content = publish.Content;
-        bool exchangeDelays = engine.Exchanges.Find(publish.VirtualHost, new(content.Exchange))?.Settings.IsDelayed == true;
-        long delayMs = publish.IsDelayByExchange && !exchangeDelays ? 0 : publish.DelayMs;
+        long delayMs = publish.DelayMs;
         long publishedMs = engine.NowMs + delayMs;
         return new ModelMessage
         {
@@ -162,7 +174,6 @@ internal sealed class ModelPublishing(ModelEngine engine)
                 : new ModelOrigin(new Utf8Text(content.Exchange), new Utf8Text(content.RoutingKey))
                 {
                     HasMoreKeys = publish.HasMoreKeys,
-                    WasDelayed = publish.IsDelayByExchange && delayMs > 0,
                 },
         };
     }
@@ -179,12 +190,15 @@ internal sealed class ModelPublishing(ModelEngine engine)
 
     public MessageId IdOf(Publish publish) => new(engine.Index, (uint)publish.Content.Offset);
 
-    private static bool Deduplicates(ModelQueue queue, Publish publish) =>
+    private static long DelayMsOf(Publish publish) =>
+        publish.DelayMs > 0 ? publish.DelayMs : DelayHeader.DelayMsIn(ModelPatterns.HeadersIn(publish.Content.Properties));
+
+    public static bool Deduplicates(ModelQueue queue, Publish publish) =>
         queue.Settings.DeduplicationWindowMs > 0 && !publish.Id.IsEmpty;
 
     private static string NameOf(ModelQueue queue, Publish publish) => $"{queue.Id} {Convert.ToHexString(publish.Id.Span)}";
 
-    private ModelKey? FindId(ModelQueue queue, Publish publish) =>
+    public ModelKey? FindId(ModelQueue queue, Publish publish) =>
         Deduplicates(queue, publish) ? Ids.Find(NameOf(queue, publish), engine.NowMs) : null;
 
     public ModelQueue[] Route(Publish publish)
@@ -192,6 +206,6 @@ internal sealed class ModelPublishing(ModelEngine engine)
         MessageContent content = publish.Content;
         FieldTable headers = ModelPatterns.HeadersIn(content.Properties);
         Utf8Text[] keys = ModelPatterns.RoutingKeys(new Utf8Text(content.RoutingKey), publish.HasMoreKeys ? headers : default);
-        return engine.Exchanges.Route(publish.VirtualHost, new Utf8Text(content.Exchange), keys, headers).Queues;
+        return engine.Exchanges.Route(publish.VirtualHost, new(content.Exchange), keys, headers, DelayMsOf(publish)).Queues;
     }
 }

@@ -15,7 +15,7 @@ internal sealed partial class ModelQueue
     public long DeadLettersDueMs { get; set; }
 
     /// <summary>Whether so many dead letters wait for a retry that no new dead letter is sent.</summary>
-    public bool IsRetryingMany => HeldBy(Holder.Retried).Count() >= 32;
+    public bool IsRetryingMany => !Name.IsOfExchange && HeldBy(Holder.Retried).Count() >= 32;
 
     /// <summary>When the next waiting dead letter may be sent; null if no dead letter may be sent.</summary>
     public long? NextDeadLetterMs => HeldBy(Holder.DeadLetter).Any() && !IsRetryingMany ? DeadLettersDueMs : null;
@@ -199,9 +199,16 @@ internal sealed partial class ModelQueue
         RemoveConsumersWithoutMessages();
     }
 
-    /// <summary>Ends the delay of a message that has failed; false for any other message.</summary>
+    /// <summary>Ends the delay of a message that has failed, or waits in an exchange; false for any other message.</summary>
     public bool TryRetryNow(ModelMessage message)
     {
+        if (Name.IsOfExchange)
+        {
+            engine.Record("makes a message due");
+            Hold(message, Holder.Delayed, engine.NowMs);
+            return true;
+        }
+
         bool waits = message is { Holder: Holder.Delayed, Failures: > 0 };
         if (waits)
         {
@@ -216,6 +223,9 @@ internal sealed partial class ModelQueue
         UsedMs = Holder.IsReceive(message.Holder) ? engine.NowMs : UsedMs;
         switch (message.Holder)
         {
+            case var _ when Name.IsOfExchange:
+                engine.Delays.Send(this, message);
+                break;
             case Holder.Retried:
                 engine.DeadLetters.Die(this, message, _reasons[message.Position], isRetry: true);
                 break;

@@ -150,11 +150,12 @@ internal sealed partial class ModelQueue(ModelEngine engine, uint id, DeclareQue
         int priority = Settings.Type == QueueType.Quorum ? (message.Priority > 4 ? 1 : 0)
             : Math.Min(message.Priority, Settings.MaxPriority);
         message = message with { Position = Position.Of(priority, NextSequence++) };
-        message = Settings.MaxPerGroup > 0 ? message : message with { Group = null };
+        message = Settings.MaxPerGroup > 0 || Name.IsOfExchange ? message : message with { Group = null };
         if (Settings.IsStream)
         {
             engine.Record("appends to a stream");
-            ModelOrigin? origin = message.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } ? message.Origin : null;
+            ModelOrigin? origin = message.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true }
+                ? message.Origin : null;
             message = message with { Origin = origin, PublishedMs = engine.NowMs, ExpiresMs = 0, Holder = 0, UntilMs = 0 };
         }
         else if (!IsNative && message.PublishedMs + Settings.TimeToLiveMs is { } expiresMs)

@@ -55,12 +55,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             return refused;
         }
 
-        if (queue is null)
-        {
-            queue = new ModelQueue(engine, ++_lastQueue, declare, owner);
-            engine.Queues.Add(queue);
-        }
-
+        queue ??= Add(declare, owner);
         if (queue is { HadSubscriber: true, Settings: { AutoDelete: true, Type: not QueueType.Native } })
         {
             queue.KeptUntilMs = engine.NowMs + EngineLimits.SubscribeGraceMs;
@@ -69,6 +64,12 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
         queue.UsedMs = engine.NowMs;
         engine.MarkChanged(queue);
         return new RequestResult { Declared = new(queue.Id, isNew) };
+    }
+
+    public ModelQueue Add(DeclareQueue declare, ulong owner)
+    {
+        engine.Queues.Add(new ModelQueue(engine, ++_lastQueue, declare, owner));
+        return engine.Queues[^1];
     }
 
     public RequestResult Do(ChangeQueue change)
@@ -166,6 +167,7 @@ internal sealed class ModelQueueChanges(ModelEngine engine)
             _ when queue!.Settings.IsStream => Refusal.IsStream,
             _ when message is null => Refusal.NoSuchMessage,
             _ when !Holder.IsQueue(message.Holder) => Refusal.MessageHeld,
+            MessageAction.Move when queue.Name.IsOfExchange => Refusal.InvalidTarget,
             MessageAction.Redrive when queue.TryRetryNow(message) => Refusal.None,
             MessageAction.Redrive when message.Holder != Holder.Parked => Refusal.NotParked,
             MessageAction.Redrive when !queue.TryRedrive(message) => Refusal.TargetFull,

@@ -14,7 +14,7 @@ public sealed class ChangedFrameTests
     /// <summary>Where the properties begin in a content header.</summary>
     private const int PropertiesAt = 12;
 
-    private static readonly Origin DeadLetter = Origin.Of(Utf8Text.Of("shop"), Utf8Text.Of("key"), hasMoreKeys: true, true)
+    private static readonly Origin DeadLetter = Origin.Of(Utf8Text.Of("shop"), Utf8Text.Of("key"), hasMoreKeys: true).Delayed()
         .After(Utf8Text.Of("work"), DeathReason.Rejected, dateMs: 0, DeadLetterTarget.Queue("dead"));
 
     private readonly byte[] _valid = ValidFrames();

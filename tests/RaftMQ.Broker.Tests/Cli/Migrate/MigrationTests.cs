@@ -213,6 +213,19 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Messages_that_wait_in_an_exchange_are_named()
+    {
+        await _source.SendAsync("PUT", "v1/exchanges/later", """{"type":"fanout","delayed":true}""");
+        await _source.SendAsync("POST", "v1/exchanges/later/messages", """{"body":"x","delayMs":600000}""");
+
+        LeftMessages left = (await RunAsync()).Left.ShouldHaveSingleItem();
+
+        (left.Messages, left.Kind).ShouldBe((1, "delayed"));
+        left.Why.ShouldContain("they wait in the exchange 'later'");
+        ((bool?)(await _target.GetAsync("v1/exchanges/later"))?["delayed"]).ShouldBe(true);
+    }
+
+    [Fact]
     public async Task Messages_that_cannot_move_are_named()
     {
         await _target.SendAsync("PATCH", "v1/cluster/limits", """{"maxMessageBytes":2048}""");

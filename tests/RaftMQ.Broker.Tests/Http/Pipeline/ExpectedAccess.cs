@@ -152,11 +152,15 @@ internal static class ExpectedAccess
             GET /v1/queues/{queue}/messages/{handle}
             DELETE /v1/queues/{queue}/messages/{handle}
             POST /v1/queues/{queue}/messages/{handle}/redrive
+            GET /v1/exchanges/{exchange}/messages
+            GET /v1/exchanges/{exchange}/messages/{handle}
+            DELETE /v1/exchanges/{exchange}/messages/{handle}
             POST /api/queues/{vhost}/{queue}/get | {"count": 1}
             DELETE /api/queues/{vhost}/{queue}/contents
             """),
         ($"all {Admins}", """
             POST /v1/queues/{queue}/messages/{handle}/move | {"queue": "jobs"}
+            POST /v1/exchanges/{exchange}/messages/{handle}/send
             POST /v1/exchanges/{exchange}/bindings | {"queue": "jobs", "routingKey": "new"}
             DELETE /v1/bindings/{binding}
             POST /api/bindings/{vhost}/e/{source}/{kind}/{target} | {"routing_key": "new"}

@@ -118,6 +118,10 @@ public sealed partial class RoutePermissionTests
         await http.Put("/v1/queues/history/offsets/audit", """{"offset": 0}""");
         await http.Put("/v1/exchanges/events", """{"type": "direct"}""");
         await http.Post("/v1/exchanges/events/bindings", """{"queue": "jobs", "routingKey": "k"}""");
+        await http.Put("/v1/exchanges/later", """{"type": "direct", "delayed": true}""");
+        await http.Post("/v1/exchanges/later/messages", """{"body": "m", "delayMs": 3600000}""");
+        _values["delayed"] =
+            $"{(await http.Get("/v1/exchanges/later/messages")).Json.GetProperty("messages")[0].GetProperty("handle")}";
         await http.Put("/v1/policies/short", """{"pattern": "short*", "settings": {}}""");
         await http.Put("/api/operator-policies/%2F/short", """{"pattern": "^short", "definition": {"max-length": 5}}""");
         await http.Post("/v1/queues/jobs/messages", """{"messages": [{"body": "1"}, {"body": "2"}, {"body": "3"}]}""");
@@ -159,7 +163,9 @@ public sealed partial class RoutePermissionTests
             "guest" => node.As("guest", "guest"),
             _ => _tokens.TryGetValue(credential, out string? token) ? node.With(token) : node.As(credential),
         };
-        string[] parts = Fill(QueueOfStreamRoute().Replace(route, "history")).Split(' ');
+        bool isOfDelayed = route.Contains("{exchange}/messages/") || route == "GET /v1/exchanges/{exchange}/messages";
+        string named = isOfDelayed ? route.Replace("{exchange}", "later").Replace("{handle}", "{delayed}") : route;
+        string[] parts = Fill(QueueOfStreamRoute().Replace(named, "history")).Split(' ');
         return http.Send(new HttpMethod(parts[0]), parts[1], ExpectedAccess.Routes[route].Body is { } body ? Fill(body) : null);
 
         string Fill(string text) => Parameter().Replace(text, match => _values[match.Groups[1].Value]);

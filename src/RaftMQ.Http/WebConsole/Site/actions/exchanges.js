@@ -12,8 +12,9 @@ const TYPES = {
     headers: 'headers: the headers match',
 };
 
-const settingsOf = ({ type, alternateExchange, autoDelete, internal }) =>
-    ({ type, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined });
+const settingsOf = ({ type, alternateExchange, autoDelete, internal, delayed }) => ({
+    type, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined, delayed: delayed || undefined,
+});
 
 export const createExchange = () => ({
     title: 'Create an exchange',
@@ -24,6 +25,7 @@ export const createExchange = () => ({
         { id: 'alternateExchange', label: 'Alternate exchange', hint: 'If no binding matches.', isWide: true, isAdvanced: true },
         { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
         { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
+        { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
     ],
     takesKey: true,
     request: ({ name = 'NAME', ...values }) =>
@@ -35,7 +37,10 @@ export const createExchange = () => ({
 export const deleteExchange = exchange => ({
     title: `Delete ${exchange}`,
     verb: 'Delete',
-    loss: 'The exchange and its bindings will be lost, and publishes to it will be refused. Queues keep their messages.',
+    reads: inHost(path`/v1/exchanges/${exchange}`),
+    loss: (_, now) => 'The exchange and its bindings will be lost, and publishes to it will be refused. '
+        + (now?.messages > 0 ? `It holds ${count(now.messages, 'delayed message')}, which will be lost, too. ` : '')
+        + 'Queues keep their messages.',
     name: exchange,
     takesKey: true,
     request: () => ({ method: 'DELETE', path: inHost(path`/v1/exchanges/${exchange}`) }),

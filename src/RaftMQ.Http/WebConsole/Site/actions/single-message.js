@@ -9,6 +9,8 @@ const startOf = body => body && html`<p class="note"><code>${body.slice(0, 200)}
 
 const pathOf = (queue, handle, end = '') => inHost(path`/v1/queues/${queue}/messages/${handle}` + end);
 
+const pathInExchange = (exchange, handle, end = '') => inHost(path`/v1/exchanges/${exchange}/messages/${handle}` + end);
+
 export const downloadMessage = (queue, { id, handle }) => ({
     title: `Download message ${id}`,
     verb: 'Download',
@@ -31,6 +33,29 @@ export const deleteMessage = (queue, { id, handle, body }) => ({
     request: () => ({ method: 'DELETE', path: pathOf(queue, handle) }),
     command: () => raftmq('message delete', [queue, handle], hostOption()),
     done: () => `Deleted message ${id}.`,
+});
+
+export const downloadDelayedMessage = (exchange, message) => ({
+    ...downloadMessage(exchange, message),
+    request: () => ({ path: pathInExchange(exchange, message.handle) }),
+    command: () => raftmq('message get', [exchange, message.handle], { exchange: true, ...hostOption() }),
+});
+
+export const deleteDelayedMessage = (exchange, message) => ({
+    ...deleteMessage(exchange, message),
+    loss: 'The message will be lost. No queue gets it from this exchange.',
+    request: () => ({ method: 'DELETE', path: pathInExchange(exchange, message.handle) }),
+    command: () => raftmq('message delete', [exchange, message.handle], { exchange: true, ...hostOption() }),
+});
+
+export const sendDelayedMessage = (exchange, { id, handle, body }) => ({
+    title: `Send message ${id} now`,
+    verb: 'Send now',
+    text: html`${startOf(body)}<p>Its delay ends, and the bindings of this moment route it.</p>`,
+    takesKey: true,
+    request: () => ({ method: 'POST', path: pathInExchange(exchange, handle, '/send') }),
+    command: () => raftmq('message send', [exchange, handle], hostOption()),
+    done: () => `Message ${id} is due now.`,
 });
 
 export const moveMessage = (queue, { id, handle, body, deaths }) => ({

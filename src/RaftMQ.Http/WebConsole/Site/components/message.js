@@ -12,8 +12,10 @@ const REASONS = {
 const PROPERTIES = ['offset', 'group', 'exchange', 'routingKey', 'contentType', 'messageId', 'correlationId', 'replyTo', 'type'];
 
 /** A message as the API sends it. Its children are buttons. */
-export function Message({ message, children }) {
+export function Message({ message, isInExchange, children }) {
     const { id, state, publishedMs, untilMs, failures, redelivered, deaths = [], headers = {}, body, bodyBase64 } = message;
+    const when = isInExchange ? `due at ${time(untilMs ?? publishedMs)}`
+        : `${time(publishedMs)}${untilMs ? `, ready at ${time(untilMs)}` : ''}`;
     const lists = Object.entries({
         Properties: [...PROPERTIES.map(name => [name, message[name]]), ...Object.entries(message.properties ?? {})]
             .filter(([, value]) => value != null),
@@ -24,7 +26,7 @@ export function Message({ message, children }) {
         <div class="message">
             <p>
                 <strong>${id}</strong>
-                <span class="faint">${time(publishedMs)}${untilMs && `, ready at ${time(untilMs)}`}</span>
+                <span class="faint">${when}</span>
                 ${failures > 0 && html`<${Badge} tone="warning">${count(failures, 'failure')}<//>`}
                 ${redelivered && html`<${Badge}>redelivered<//>`}
                 ${bodyBase64 != null && html`<${Badge}>Base64<//>`}
@@ -32,7 +34,8 @@ export function Message({ message, children }) {
                 ${children && html`<span class="message-buttons">${children}</span>`}
             </p>
             ${state === 'parked' && html`<p class="reason">Parked: it ${message.why}.</p>`}
-            ${state !== 'parked' && message.why && html`
+            ${state !== 'parked' && message.why && isInExchange && html`<p class="reason">Overdue: it ${message.why}.</p>`}
+            ${state !== 'parked' && message.why && !isInExchange && html`
                 <p class="reason">The group <strong>${message.group}</strong> waits: this message ${message.why}.</p>`}
             ${deaths.map(death => html`
                 <p class="reason">

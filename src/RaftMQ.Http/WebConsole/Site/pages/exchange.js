@@ -10,6 +10,7 @@ import { count } from '../lib/format.js';
 import { html, useState } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 import { link, route } from '../lib/route.js';
+import { DelayedMessages } from './queue-messages.js';
 
 const ROUTE_FIELDS = [
     { id: 'routingKey', label: 'Routing key', isWide: true },
@@ -28,7 +29,7 @@ export function ExchangePage() {
                 <${ActionButton} kind="risky" action=${() => deleteExchange(name)}>Delete<//>`}
         <//>
         <${Loaded} resource=${resource}>
-            ${({ type, alternateExchange, internal, autoDelete }) => html`
+            ${({ type, alternateExchange, internal, autoDelete, delayed, messages }) => html`
                 <div class="pair">
                     <${RouteTest} name=${name} />
                     <${Card} title="Settings">
@@ -37,9 +38,11 @@ export function ExchangePage() {
                             ['Alternate', alternateExchange ? html`<${ExchangeLink} name=${alternateExchange} />` : 'none'],
                             ['Only for other exchanges', internal ? 'yes' : 'no'],
                             ['Delete with its last binding', autoDelete ? 'yes' : 'no'],
+                            ['Holds delayed messages', delayed ? 'yes' : 'no'],
                         ]} />
                     <//>
                 </div>
+                ${(delayed || messages > 0) && html`<${DelayedMessages} name=${name} total=${messages} />`}
                 <${ExchangeBindings} name=${name} />`}
         <//>`;
 }

@@ -6,6 +6,7 @@ import { Badge, Card, Empty, ExchangeLink, Heading, Loaded } from '../components
 import { RoutingPicture } from '../components/routing-picture.js';
 import { PAGE_SIZE, Pager, Search, Table, useListParameters } from '../components/table.js';
 import { inHost } from '../lib/api.js';
+import { count } from '../lib/format.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
 
@@ -16,8 +17,9 @@ const COLUMNS = [
     { title: 'Name', cell: ({ exchange }) => html`<${ExchangeLink} name=${exchange} />` },
     {
         title: 'Type',
-        cell: ({ type, internal, autoDelete }) =>
-            html`${type} ${internal && html`<${Badge}>internal<//>`} ${autoDelete && html`<${Badge}>auto-delete<//>`}`,
+        cell: ({ type, internal, autoDelete, delayed, messages }) => html`
+            ${type} ${internal && html`<${Badge}>internal<//>`} ${autoDelete && html`<${Badge}>auto-delete<//>`}
+            ${delayed && html`<${Badge}>delayed: ${count(messages, 'message')}<//>`}`,
     },
     {
         title: 'Alternate',

@@ -1,5 +1,7 @@
 import { redrive } from '../actions/queues.js';
-import { deleteMessage, downloadMessage, moveMessage, redriveMessage } from '../actions/single-message.js';
+import {
+    deleteDelayedMessage, deleteMessage, downloadDelayedMessage, downloadMessage, moveMessage, redriveMessage, sendDelayedMessage,
+} from '../actions/single-message.js';
 import { ActionButton } from '../components/action.js';
 import { CommandLine } from '../components/command-line.js';
 import { Message } from '../components/message.js';
@@ -24,19 +26,24 @@ const STORED = { id: 'ready', title: 'Stored', hint: 'They stay after they are r
 
 const mayBeRedriven = ({ state, failures }) => state === 'parked' || (state === 'delayed' && failures > 0);
 
-function MessageList({ name, messages, settings = {} }) {
+function MessageList({ name, messages, settings = {}, isInExchange = false }) {
     const button = (label, action, message, kind = '') => html`
         <${ActionButton} kind="quiet ${kind}" of="message ${message.id}" action=${() => action(name, message)}>${label}<//>`;
+    const buttonsOf = message => (isInExchange ? [
+        button('Download', downloadDelayedMessage, message),
+        button('Send now', sendDelayedMessage, message),
+        button('Delete', deleteDelayedMessage, message, 'risky'),
+    ] : [
+        button('Download', downloadMessage, message),
+        mayBeRedriven(message) && button('Redrive', redriveMessage, message),
+        !settings.stream && button('Move', moveMessage, message),
+        !settings.stream && button('Delete', deleteMessage, message, 'risky'),
+    ]);
     return html`
         <ol class="messages">
             ${messages.map(message => html`
                 <li key=${message.handle}>
-                    <${Message} message=${message}>
-                        ${button('Download', downloadMessage, message)}
-                        ${mayBeRedriven(message) && button('Redrive', redriveMessage, message)}
-                        ${!settings.stream && button('Move', moveMessage, message)}
-                        ${!settings.stream && button('Delete', deleteMessage, message, 'risky')}
-                    <//>
+                    <${Message} message=${message} isInExchange=${isInExchange}>${buttonsOf(message)}<//>
                 </li>`)}
         </ol>`;
 }
@@ -65,6 +72,29 @@ export function BlockingMessages({ name }) {
             <${Loaded} resource=${resource}>
                 ${({ messages }) => html`<${MessageList} name=${name} messages=${messages} />`}
             <//>
+        <//>`;
+}
+
+/** The messages that wait in a delayed exchange, the earliest first. */
+export function DelayedMessages({ name, total }) {
+    const { search, more } = useStore(route).parameters;
+    const query = { limit: more ? MANY : FEW, search, maxBodyBytes: MAX_BODY_BYTES };
+    const request = { path: inHost(path`/v1/exchanges/${name}/messages`, query) };
+    const resource = useResource(request.path, search ? { refreshMs: SEARCH_REFRESH_MS } : {});
+    const command = raftmq('peek', [name], { exchange: true, search, ...hostOption() });
+    return html`
+        <${Card} title="Delayed messages" hint="${count(total, 'message')}, the earliest first. Looking changes nothing."
+            buttons=${html`<${MessageSearch} search=${search} />`}>
+            <${Loaded} resource=${resource}>
+                ${({ messages }) => (messages.length === 0
+                    ? html`<${Empty}>No message ${search ? `has "${search}"` : 'waits'}.<//>`
+                    : html`<${MessageList} name=${name} messages=${messages} isInExchange />`)}
+            <//>
+            <div class="card-end">
+                ${total > FEW && html`
+                    <button onClick=${() => setParameters({ more: !more })}>Show ${more ? 'fewer' : 'more'}</button>`}
+                <${CommandLine} lines=${{ raftmq: command, curl: curl(request) }} />
+            </div>
         <//>`;
 }
 

@@ -1,0 +1,67 @@
+using System.Text.Json;
+
+namespace RaftMQ.Cli.Tests.Messages;
+
+/// <summary>The messages that wait in a delayed exchange, in the command line and in both HTTP APIs.</summary>
+public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
+{
+    [Fact]
+    public async Task Waiting_messages_are_counted_listed_by_their_time_deleted_and_sent()
+    {
+        await FillAsync();
+        string[][] rows = [.. (await OutputAsync("peek later --exchange")).TrimEnd().Split('\n').Select(row => row.Split('\t'))];
+        rows[0].ShouldBe(["id", "handle", "due", "routing-key", "body"]);
+        rows[1..].Select(row => row[^1]).ShouldBe(["first", "second", "third"]);
+        (await Api.Get("/api/exchanges/%2F/later")).Json.GetProperty("messages_delayed").GetInt32().ShouldBe(3);
+        (await RunAsync("peek later --state delayed")).Output.ShouldNotContain("first");
+
+        (await OutputAsync($"message get later {rows[1][1]} --exchange")).ShouldBe("first");
+        (await OutputAsync($"message delete later {rows[1][1]} --exchange")).ShouldBe("deleted\n");
+        (await OutputAsync($"message send later {rows[3][1]}")).ShouldBe("due now\n");
+
+        JsonElement received = (await Api.Post("/v1/queues/later/receive", """{"maxMessages":9,"waitMs":30000}""")).Json;
+        received.GetProperty("messages").EnumerateArray().Select(each => $"{each.GetProperty("body")}").ShouldBe(["third"]);
+        (await OutputAsync("exchange show later")).ShouldContain("delayed\ttrue\nmessages\t1\n");
+        (await RunAsync($"message send later {rows[3][1]}")).Error.ShouldContain("look at the exchange again");
+    }
+
+    [Fact]
+    public async Task Only_the_own_API_deletes_the_messages_with_their_exchange()
+    {
+        await FillAsync();
+
+        await Api.Delete("/api/exchanges/%2F/later");
+        (await RunAsync("peek later --exchange --search sec")).Output.ShouldContain("second");
+        await OutputAsync("exchange create later --type fanout --delayed");
+        (await RunAsync("exchange delete later")).Error.ShouldContain("with 3 delayed messages");
+        await OutputAsync("exchange delete later --yes");
+
+        (await RunAsync("peek later --exchange")).Error.ShouldContain("no delayed exchange has the name");
+    }
+
+    [Fact]
+    public async Task A_delayed_exchange_is_exported_with_the_type_of_the_plugin_and_without_its_count()
+    {
+        await FillAsync();
+
+        JsonElement exported = (await Api.Get("/api/definitions")).Json.GetProperty("exchanges")[0];
+
+        $"{exported.GetProperty("type")} {exported.GetProperty("arguments")}"
+            .ShouldBe("""x-delayed-message {"x-delayed-type":"fanout"}""");
+        exported.TryGetProperty("messages_delayed", out _).ShouldBeFalse();
+        (await Api.Put("/v1/exchanges/later", """{"type":"fanout"}""")).Status.ShouldBe(409);
+        (await RunAsync("peek later --exchange --state ready")).Error.ShouldContain("have no --state");
+    }
+
+    /// <summary>The queue has the name of the exchange, as with MassTransit.</summary>
+    private async Task FillAsync()
+    {
+        await Api.Put("/v1/queues/later", "{}");
+        await OutputAsync("exchange create later --type fanout --delayed");
+        await OutputAsync("bind later later");
+        await Api.Post("/v1/exchanges/later/messages", """
+            {"messages":[{"body":"third","delayMs":9000000},{"body":"first","headers":{"x-delay":3600000}},
+             {"body":"second","delayMs":7200000,"routingKey":"k"}]}
+            """);
+    }
+}

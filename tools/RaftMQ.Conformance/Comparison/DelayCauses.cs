@@ -1,0 +1,41 @@
+using RaftMQ.Conformance.Programs;
+
+namespace RaftMQ.Conformance.Comparison;
+
+/// <summary>The predicates that recognise the allowed differences of delayed exchanges.</summary>
+internal static class DelayCauses
+{
+    public static bool HasDelayedExchange(Recording program) =>
+        program.Steps.Any(step => step.Fields.Text("type") == "x-delayed-message");
+
+    /// <summary>Recognises that the plugin returns a message that it holds. The message has the same fate on both brokers.</summary>
+    public static bool ReturnsNothing(Difference difference, History history) =>
+        HasDelayedExchange(difference.Recording) && difference.Step.Headers.ContainsKey("x-delay")
+        && difference.Extra.Count == 0 && difference.Missing.All(seen => seen.Name == "basic.return");
+
+    /// <summary>Recognises the additional copy that the plugin gives to the alternate exchange when it begins to hold.</summary>
+    public static bool AlternatesWhenDue(Difference difference, History history) =>
+        HasDelays(difference)
+        && difference.Recording.Steps.Any(step => step.Fields.Nested("definition").ContainsKey("alternate-exchange")
+            || (step.Arguments.ContainsKey("x-delayed-type") && step.Arguments.ContainsKey("alternate-exchange")))
+        && (difference.Surplus < 0 || (difference.Surplus == 0 && history.Queues.Any(history.GivesUpMessages))
+            || difference.Missing.Any(seen => seen.IsDelivery && IsUndelayed(seen)));
+
+    /// <summary>Recognises a due message that the plugin has lost at a full queue, and that RaftMQ delivers later.</summary>
+    public static bool WaitsForSpace(Difference difference, History history) =>
+        HasDelays(difference) && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue))
+        && (difference.Surplus > 0 || difference.Extra.Any(seen => seen.IsDelivery && !IsUndelayed(seen)));
+
+    public static bool ComparesRoutingType(Difference difference, History history) =>
+        difference.Step.Arguments.ContainsKey("x-delayed-type") && !History.IsRefusal(difference.Expected)
+        && difference.Extra.Any(seen => seen.Fields.Integer("reply-code") == 406)
+        && difference.Recording.Steps.Any(step => step.Fields.Text("exchange") == difference.Step.Fields.Text("exchange")
+            && step.Arguments.Text("x-delayed-type") is not "" and var type
+            && type != difference.Step.Arguments.Text("x-delayed-type"));
+
+    private static bool HasDelays(Difference difference) => HasDelayedExchange(difference.Recording)
+        && difference.Recording.Steps.Any(step => step.Headers.ContainsKey("x-delay"));
+
+    private static bool IsUndelayed(Method delivery) =>
+        delivery.Headers.GetValueOrDefault("x-delay") is not (long and < 0);
+}
