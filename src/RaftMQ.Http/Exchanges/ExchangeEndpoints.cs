@@ -87,7 +87,8 @@ internal static class ExchangeEndpoints
         BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
     {
         Utf8Text name = RoutePaths.ExistingName(exchange);
-        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
+        long bindings =
+            await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 

@@ -82,8 +82,8 @@ internal sealed class Purging(
 
     private RequestResult Move(Queue queue, in StoredMessage stored, QueueName targetName)
     {
-        if (queue.IsDelayQueue
-            || queues.CheckNoStream(targetName).Refusal != Refusal.None || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
+        if (queue.IsDelayQueue || queues.CheckNoStream(targetName).Refusal != Refusal.None
+            || state.Queues.Find(targetName)!.Settings.TimeToLiveMs == 0)
         {
             return new RequestResult { Refusal = Refusal.InvalidTarget };
         }

@@ -109,8 +109,9 @@ public sealed class MassTransitTests
         await using IAsyncDisposable publishing = await RunAsync(publisher);
         await publisher.CreateDelayedMessageScheduler().SchedulePublish(DateTime.UtcNow.AddHours(1), new OrderPlaced(4711));
         var arrived = new TaskCompletionSource<int>();
-        await using IAsyncDisposable subscribing = await RunAsync(BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
-            endpoint.Handler<OrderPlaced>(context => Task.FromResult(arrived.TrySetResult(context.Message.Number))))));
+        IBusControl subscriber = BusOf(cluster, host => host.ReceiveEndpoint("orders", endpoint =>
+            endpoint.Handler<OrderPlaced>(context => Task.FromResult(arrived.TrySetResult(context.Message.Number)))));
+        await using IAsyncDisposable subscribing = await RunAsync(subscriber);
 
         await cluster.Embedded.AdvanceTimeAsync(TimeSpan.FromMinutes(55));
         arrived.Task.IsCompleted.ShouldBeFalse();

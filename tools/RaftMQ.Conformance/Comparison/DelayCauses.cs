@@ -8,7 +8,7 @@ internal static class DelayCauses
     public static bool HasDelayedExchange(Recording program) =>
         program.Steps.Any(step => step.Fields.Text("type") == "x-delayed-message");
 
-    /// <summary>Recognises that the plugin returns a message that it holds. The message has the same fate on both brokers.</summary>
+    /// <summary>Recognises that the plugin returns a message that it holds.</summary>
     public static bool ReturnsNothing(Difference difference, History history) =>
         HasDelayedExchange(difference.Recording) && difference.Step.Headers.ContainsKey("x-delay")
         && difference.Extra.Count == 0 && difference.Missing.All(seen => seen.Name == "basic.return");
@@ -25,6 +25,18 @@ internal static class DelayCauses
     public static bool WaitsForSpace(Difference difference, History history) =>
         HasDelays(difference) && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue))
         && (difference.Surplus > 0 || difference.Extra.Any(seen => seen.IsDelivery && !IsUndelayed(seen)));
+
+    /// <summary>Recognises that the plugin has put a due message into a quorum queue that was over its limit.</summary>
+    public static bool KeepsQuorumLimit(Difference difference, History history) =>
+        HasDelays(difference) && difference is { IsOnlyInMessages: true, OtherCounts: [_, ..] counts }
+        && counts.All(count => count.Surplus < 0 && history.IsQuorum(count.Queue)
+            && history.Rejects(count.Queue) && history.HasLimit(count.Queue));
+
+    /// <summary>Recognises that RabbitMQ lists a dead letter in its queue although a delayed exchange holds it.</summary>
+    public static bool HandsOverDeadLetter(Difference difference, History history) =>
+        HasDelays(difference) && difference is { Missing: [{ Name: Method.QueueList } theirs], Extra: [var ours] }
+        && history.Has(theirs.Queue, "dead-letter-strategy", "at-least-once") && theirs.Messages > ours.Messages
+        && theirs.With(theirs.Fields.Without("messages")) == ours.With(ours.Fields.Without("messages"));
 
     public static bool ComparesRoutingType(Difference difference, History history) =>
         difference.Step.Arguments.ContainsKey("x-delayed-type") && !History.IsRefusal(difference.Expected)

@@ -222,7 +222,8 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     /// </summary>
     private ClientRequest? DeleteOverdue() => Reference?.State.Queues.InOrder.Where(queue => queue.IsDelayQueue)
         .SelectMany(queue => queue.Messages.HeldBy(Holder.Retried).Concat(queue.Messages.HeldBy(Holder.Parked)).Select(stored =>
-            (ClientRequest?)ClientRequest.Of(new ChangeMessage(queue.Name, new(queue.Id, stored.Position), MessageAction.Delete))))
+            (ClientRequest?)ClientRequest.Of(
+                new ChangeMessage(queue.Name, new(queue.Id, stored.Position), MessageAction.Delete))))
         .FirstOrDefault();
 
     /// <summary>Returns what an operator does in the console: pause or resume a queue, or change one of its messages.</summary>

@@ -30,7 +30,7 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
     {
         await FillAsync();
 
-        await Api.Delete("/api/exchanges/%2F/later");
+        (await Api.Delete("/api/exchanges/%2F/later")).Status.ShouldBe(204);
         (await RunAsync("peek later --exchange --search sec")).Output.ShouldContain("second");
         await OutputAsync("exchange create later --type fanout --delayed");
         (await RunAsync("exchange delete later")).Error.ShouldContain("with 3 delayed messages");
@@ -56,6 +56,7 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
     /// <summary>The queue has the name of the exchange, as with MassTransit.</summary>
     private async Task FillAsync()
     {
+        Api.Login = "guest:guest";
         await Api.Put("/v1/queues/later", "{}");
         await OutputAsync("exchange create later --type fanout --delayed");
         await OutputAsync("bind later later");
