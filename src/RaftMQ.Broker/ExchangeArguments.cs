@@ -9,7 +9,11 @@ public static class ExchangeArguments
     /// <summary>AMQP's name for <see cref="ExchangeSettings.Alternate"/>.</summary>
     public const string Alternate = "alternate-exchange";
 
-    private const string Delayed = "x-delayed-message";
+    /// <summary>The type of a delayed exchange.</summary>
+    public const string Delayed = "x-delayed-message";
+
+    /// <summary>The argument of a delayed exchange that says how it routes.</summary>
+    public const string DelayedType = "x-delayed-type";
 
     /// <summary>What to use instead of an unknown type.</summary>
     public static string TypeAdvice => $"use one of {string.Join(", ", Types)}";
@@ -21,8 +25,8 @@ public static class ExchangeArguments
     /// <exception cref="ProblemException">The type is not known, or an argument is not allowed.</exception>
     public static ExchangeSettings Read(string type, FieldTable arguments)
     {
-        // Every exchange type can obey the header x-delay. So a delayed-message exchange is an ordinary exchange with a flag.
-        string routing = type == Delayed ? QueueArguments.Find(arguments, "x-delayed-type")?.ToObject() as string ?? "" : type;
+        // A delayed exchange routes as an exchange of any other type does, so it is such an exchange with a flag.
+        string routing = type == Delayed ? QueueArguments.Find(arguments, DelayedType)?.ToObject() as string ?? "" : type;
         var settings = new ExchangeSettings(
             Enum.GetValues<ExchangeType>().Cast<ExchangeType?>().FirstOrDefault(each => NameOf(each!.Value) == routing)
                 ?? throw QueueArguments.Refused($"unknown exchange type '{routing}'", TypeAdvice));
@@ -52,7 +56,7 @@ public static class ExchangeArguments
     {
         (string Name, Func<ExchangeSettings, object?> Get)[] compared =
         [
-            ("type", settings => current.Durable is null ? NameOf(settings.Type) : TypeOf(settings)),
+            ("type", settings => TypeOf(settings)),
             ("durable", settings => settings.Durable ?? received.Durable),
             ("auto_delete", settings => settings.AutoDelete),
             ("internal", settings => settings.IsInternal),

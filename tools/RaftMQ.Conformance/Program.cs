@@ -22,6 +22,7 @@ internal static class Program
     private static readonly Option<bool> NoShrink = new("--no-shrink") { Description = "print differing programs as they are" };
     private static readonly Option<bool> Events = new("--events") { Description = "also print the events before a difference" };
     private static readonly Option<bool> Streams = new("--streams") { Description = "generate programs that use streams" };
+    private static readonly Option<bool> Delays = new("--delays") { Description = "generate programs with delayed exchanges" };
     private static readonly Option<bool> Retries = new("--retries")
     {
         Description = "generate programs with the delayed retries and priorities of quorum queues; only for RabbitMQ 4.3",
@@ -41,11 +42,11 @@ internal static class Program
     {
         Command run = new("run", "Compares RaftMQ with RabbitMQ. Recorded programs need no RabbitMQ.")
         {
-            Rabbit, Count, Seed, Streams, Retries, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
+            Rabbit, Count, Seed, Streams, Retries, Delays, From, Jobs, Nodes, Examples, Allowed, NoShrink, Events, Save,
         };
         Command record = new("record", "Writes programs to a file, with what RabbitMQ does.")
         {
-            Output, Rabbit, Count, Seed, Streams, Retries, From, Jobs, Repeats,
+            Output, Rabbit, Count, Seed, Streams, Retries, Delays, From, Jobs, Repeats,
         };
         run.SetAction(RunAsync);
         record.SetAction(RecordAsync);
@@ -135,6 +136,7 @@ internal static class Program
         Console.WriteLine($"The first seed is {seed}.");
         Func<int, Recording> generate = line.GetValue(Streams) ? Generator.GenerateWithStreams : Generator.Generate;
         generate = line.GetValue(Retries) ? Generator.GenerateWithRetries : generate;
+        generate = line.GetValue(Delays) ? Generator.GenerateWithDelays : generate;
         return (Enumerable.InfiniteSequence(seed, 1).Select(generate), line.GetValue(Count));
     }
 

@@ -9,12 +9,14 @@ namespace RaftMQ.Contracts;
 /// <param name="AlternateExchange">The exchange that gets the messages that match no binding.</param>
 /// <param name="AutoDelete">Whether the exchange is deleted with its last binding.</param>
 /// <param name="Internal">Whether only other exchanges can send messages to the exchange.</param>
+/// <param name="Delayed">Whether the exchange holds a message with a delay, and routes it when it is due.</param>
 /// <param name="HashHeader">For consistent-hash: the header that is hashed instead of the routing key.</param>
 /// <param name="HashProperty">For consistent-hash: the property that is hashed instead of the routing key.</param>
 [Example("""{"type": "topic"}""")]
 public sealed record CreateExchangeRequest(
     [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
     [property: AcceptsNull] string? AlternateExchange = null, bool AutoDelete = false, bool Internal = false,
+    bool Delayed = false,
     [property: MaxLength(FieldBounds.MaxTextBytes)] string? HashHeader = null,
     [property: AllowedValues("message_id", "correlation_id", "timestamp")] string? HashProperty = null);
 
@@ -23,11 +25,13 @@ public sealed record CreateExchangeRequest(
 public sealed record CreateExchangeResponse(string Exchange, bool Created);
 
 /// <summary>An exchange with its settings.</summary>
+/// <param name="Delayed">Whether the exchange holds a message with a delay, and routes it when it is due.</param>
+/// <param name="Messages">How many messages wait in the exchange.</param>
 public sealed record ExchangeResponse(
     string Exchange,
     [property: AllowedValues("direct", "fanout", "topic", "headers", "consistent-hash", "modulus-hash")] string Type,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? AlternateExchange, bool AutoDelete, bool Internal,
-    string? HashHeader = null, string? HashProperty = null);
+    bool Delayed, long Messages, string? HashHeader = null, string? HashProperty = null);
 
 /// <summary>One page of exchanges.</summary>
 /// <param name="Next">The value of the parameter "after" for the next page; null on the last page.</param>

@@ -82,13 +82,14 @@ internal static class ExchangeEndpoints
         return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
     }
 
-    /// <summary>Delete an exchange with its bindings.</summary>
+    /// <summary>Delete an exchange with its bindings, and the messages that wait in it.</summary>
     /// <param name="ifUnused">Delete the exchange only if it is not the source of any binding.</param>
     internal static async Task<Ok<DeleteExchangeResponse>> DeleteExchangeAsync(
         BrokerSession session, string exchange, IdempotencyKey key, bool ifUnused = false)
     {
         Utf8Text name = RoutePaths.ExistingName(exchange);
-        long bindings = await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text);
+        long bindings =
+            await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 
@@ -113,9 +114,10 @@ internal static class ExchangeEndpoints
             [ExchangeArguments.Alternate] = request.AlternateExchange,
             [HashKey.HeaderArgument] = request.HashHeader,
             [HashKey.PropertyArgument] = request.HashProperty,
+            [ExchangeArguments.DelayedType] = request.Delayed ? ExchangeArguments.NameOf(type) : null,
         };
         FieldTable named = FieldTable.Of(arguments.Where(argument => argument.Value is not null));
-        return ExchangeArguments.Read(ExchangeArguments.NameOf(type), named) with
+        return ExchangeArguments.Read(request.Delayed ? ExchangeArguments.Delayed : ExchangeArguments.NameOf(type), named) with
         {
             AutoDelete = request.AutoDelete,
             IsInternal = request.Internal,
@@ -131,6 +133,6 @@ internal static class ExchangeEndpoints
         return new ExchangeResponse(
             $"{exchange.Name}", NameOf(settings.Type),
             settings.Alternate.IsEmpty ? null : $"{settings.Alternate}", settings.AutoDelete, settings.IsInternal,
-            hashed.Header?.ToString(), hashed.Property);
+            settings.IsDelayed, exchange.Messages, hashed.Header?.ToString(), hashed.Property);
     }
 }

@@ -41,7 +41,7 @@ public static class IdentityFile
     internal const string Name = "identity";
 
     private const string TemporaryName = "identity.tmp";
-    private const uint Version = 2;
+    private const uint Version = 3;
     private const int Size = 48;
     private const int JoinsOffset = 40;
     private const int CrcOffset = 44;

@@ -16,8 +16,9 @@ const TYPES = {
 
 const HASH_PROPERTIES = { '': 'None', message_id: 'Message id', correlation_id: 'Correlation id', timestamp: 'Timestamp' };
 
-const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDelete, internal }) => ({
+const settingsOf = ({ type, hashHeader, hashProperty, alternateExchange, autoDelete, internal, delayed }) => ({
     type, hashHeader, hashProperty, alternateExchange, autoDelete: autoDelete || undefined, internal: internal || undefined,
+    delayed: delayed || undefined,
 });
 
 export const createExchange = () => ({
@@ -31,6 +32,7 @@ export const createExchange = () => ({
         { id: 'hashProperty', label: 'Hashed property', options: HASH_PROPERTIES, isAdvanced: true },
         { id: 'autoDelete', label: 'Delete with its last binding', kind: 'flag', isAdvanced: true },
         { id: 'internal', label: 'Only for other exchanges', kind: 'flag', isAdvanced: true },
+        { id: 'delayed', label: 'Hold delayed messages until they are due', kind: 'flag', isAdvanced: true },
     ],
     takesKey: true,
     request: ({ name = 'NAME', ...values }) =>
@@ -42,7 +44,10 @@ export const createExchange = () => ({
 export const deleteExchange = exchange => ({
     title: `Delete ${exchange}`,
     verb: 'Delete',
-    loss: 'The exchange and its bindings will be lost, and publishes to it will be refused. Queues keep their messages.',
+    reads: inHost(path`/v1/exchanges/${exchange}`),
+    loss: (_, now) => 'The exchange and its bindings will be lost, and publishes to it will be refused. '
+        + (now?.messages > 0 ? `It holds ${count(now.messages, 'delayed message')}, which will be lost, too. ` : '')
+        + 'Queues keep their messages.',
     name: exchange,
     takesKey: true,
     request: () => ({ method: 'DELETE', path: inHost(path`/v1/exchanges/${exchange}`) }),
