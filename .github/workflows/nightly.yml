@@ -56,6 +56,14 @@ jobs:
           rabbitmq-server=4.2
       - run: scripts/conformance "$RUNNER_TEMP/rabbitmq" run --programs 5000
       - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --streams
+      - uses: actions/checkout@v5
+        with:
+          repository: rabbitmq/rabbitmq-delayed-message-exchange
+          ref: v4.2.0
+          path: delay-plugin
+          persist-credentials: false
+      - run: scripts/build-delay-plugin "$RUNNER_TEMP/rabbitmq" delay-plugin
+      - run: scripts/conformance --no-build "$RUNNER_TEMP/rabbitmq" run --delays
 
   differential-4-3:
     name: differential, quorum queues of RabbitMQ 4.3

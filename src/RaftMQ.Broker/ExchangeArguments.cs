@@ -29,7 +29,9 @@ public static class ExchangeArguments
         string routing = type == Delayed ? QueueArguments.Find(arguments, DelayedType)?.ToObject() as string ?? "" : type;
         var settings = new ExchangeSettings(
             Enum.GetValues<ExchangeType>().Cast<ExchangeType?>().FirstOrDefault(each => NameOf(each!.Value) == routing)
-                ?? throw QueueArguments.Refused($"unknown exchange type '{routing}'", TypeAdvice));
+                ?? throw (type == Delayed
+                    ? QueueArguments.Refused($"invalid arg '{DelayedType}'", "set it to the type that routes, such as direct")
+                    : QueueArguments.Refused($"unknown exchange type '{type}'", TypeAdvice)));
         RequireHashKey(settings.Type == ExchangeType.ConsistentHash ? arguments : default);
         QueueArguments.RequireSize(arguments, ExchangeSettings.MaxArgumentBytes, "the exchange");
         Field? alternate = QueueArguments.Find(arguments, Alternate);

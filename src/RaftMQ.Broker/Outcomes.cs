@@ -194,7 +194,7 @@ public static class Outcomes
         IEnumerable<string> ofStreams = SettingTable.Rows.Where(each => each.IsOf(QueueType.Stream)).Select(each => each.Name);
         (string what, string advice) = (row.IsOf(type), type) switch
         {
-            (true, _) => ($"this value of {row.Name} needs {row.Needs!.Value.What}", "set both"),
+            (true, _) => ($"this value of {row.Name} needs {row.Needs!.Value.What}", "change both"),
             (_, QueueType.Quorum) => ($"only a classic queue has the setting {row.Name}", "a quorum queue has 32 priorities"),
             _ => ($"a stream does not have the setting {row.Name}", $"use only {string.Join(", ", ofStreams)}"),
         };

@@ -1,5 +1,4 @@
 using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker;

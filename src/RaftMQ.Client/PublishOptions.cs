@@ -11,7 +11,7 @@ public sealed record PublishOptions
     /// <summary>The message expires after this time.</summary>
     public TimeSpan? TimeToLive { get; init; }
 
-    /// <summary>In a queue with <c>maxPriority</c>, messages with a higher priority are received first.</summary>
+    /// <summary>In a quorum queue, or with <c>maxPriority</c>, messages with a higher priority are received first.</summary>
     public byte? Priority { get; init; }
 
     /// <summary>The group of the message, for a queue with <c>maxPerGroup</c>.</summary>

@@ -267,8 +267,10 @@ public sealed partial class QueueEngine
         _state.Queues.Visible.Select(queue => (queue.Name, queue.Counts));
 
     /// <summary>The counts of each delay queue; see <see cref="QueueName.IsOfExchange"/>.</summary>
-    public IEnumerable<(QueueName Name, MessageCounts Counts)> CountsOfExchanges() =>
-        _state.Queues.InOrder.Where(queue => queue.IsDelayQueue).Select(queue => (queue.Name, queue.Counts));
+    /// <returns>With each queue, how many of its messages are due but cannot leave.</returns>
+    public IEnumerable<(QueueName Name, MessageCounts Counts, long Overdue)> CountsOfExchanges() => _state.Queues.InOrder
+        .Where(queue => queue.IsDelayQueue)
+        .Select(queue => (queue.Name, queue.Counts, queue.Messages.Retried + queue.Messages.Parked));
 
     /// <summary>The counts of the queue with this name, or null if the queue does not exist.</summary>
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;

@@ -82,7 +82,8 @@ public sealed record QueueSettings
 
     /// <summary>
     /// Whether <see cref="MaxMessages"/> and <see cref="MaxBytes"/> also limit the parked messages. They do if nobody has set
-    /// <see cref="MaxParked"/>: RabbitMQ parks nothing, so its users expect that their limits bound the whole queue.
+    /// <see cref="MaxParked"/>: RabbitMQ parks nothing, so its users expect that their limits bound the whole queue. Under a
+    /// length limit of an operator policy, only the preset exempts parked messages.
     /// </summary>
     public bool LimitsApplyToParked { get; init; } = true;
 

@@ -12,6 +12,7 @@ public sealed class RecordedProgramTests
     [InlineData("recorded.txt.br", 1, 300)]
     [InlineData("recorded.txt.br", 3, 150)]
     [InlineData("streams.txt.br", 1, 60)]
+    [InlineData("delays.txt.br", 1, 60)]
     [InlineData("stream-cases.txt", 3, 9)]
     [InlineData("quorum-counts.txt", 1, 6)]
     public async Task No_program_shows_a_difference_that_is_not_allowed(string file, int nodes, int programs)

@@ -3,7 +3,6 @@ using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Limits;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.Tests.Settings;
 using RaftMQ.Queues.Users;
 

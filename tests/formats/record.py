@@ -90,6 +90,10 @@ def add_queues(host):
     ask("POST /v1/exchanges/events/bindings", {"queue": "right", "routingKey": "*.new"})
     ask("POST /v1/exchanges/rest/bindings", {"queue": "right", "headers": {"n": 7}, "match": "all"})
     ask("POST /v1/exchanges/events/messages", {"body": "shared", "routingKey": "order.new"})
+    ask("PUT /v1/exchanges/later", {"type": "consistent-hash", "delayed": True})
+    ask("POST /v1/exchanges/later/bindings", {"queue": "left", "routingKey": "2"})
+    ask("POST /v1/exchanges/later/bindings", {"queue": "right", "routingKey": "3"})
+    ask("POST /v1/exchanges/later/messages", {"body": "tomorrow", "routingKey": "k", "delayMs": DAY_MS})
     fill("groups", {"maxPerGroup": 1}, *({"body": body, "group": body[0]} for body in ["a1", "a2", "b1"]))
     return receive("groups")
 

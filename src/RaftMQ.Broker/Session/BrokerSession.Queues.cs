@@ -202,13 +202,10 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Refuses new overrides that cannot act, and returns the effective settings with them.</summary>
-    private static QueueSettings RequireEffect(SettingLayers layers, SettingChanges overrides)
-    {
-        var effective = new EffectiveSettings(layers.With(overrides));
-        return effective.FirstIdleOf(overrides) is { } row
+    private static QueueSettings RequireEffect(SettingLayers layers, SettingChanges overrides) =>
+        new EffectiveSettings(layers).FirstIdleAfter(overrides) is { } row
             ? throw new ProblemException(Outcomes.IdleSetting(row, layers.Declaration.Type))
-            : effective.Values;
-    }
+            : layers.With(overrides).ToSettings();
 
     private static QueueWithStatistics WithStatistics(QueueEngine state, QueueInfo queue) =>
         new(queue, state.StatisticsOf(queue.Id)!.Value);

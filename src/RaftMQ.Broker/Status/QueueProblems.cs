@@ -60,6 +60,15 @@ public static partial class QueueProblems
             "reader-overtaken", host => host.Overtaken, "are streams whose readers have missed messages", Sort: null,
             messages => $"has removed {Plural.Of(messages, "message")} before a reader had read them",
             queue => $"read faster, or raise the retention; for details: raftmq queue explain {queue}"),
+        new(
+            "exchange-overdue", host => host.Overdue, "have due messages that cannot leave", Sort: null,
+            messages => $"is an exchange with {Plural.Of(messages, "due message")} that cannot leave",
+            exchange => $"to see why: raftmq peek {exchange} --exchange", "exchanges"),
+        new(
+            "exchange-deleted", host => host.Orphaned, "are deleted, and have left delayed messages", Sort: null,
+            messages => $"is a deleted exchange that has left {Plural.Of(messages, "delayed message")}",
+            exchange => $"declare it again before they are due, or delete them: raftmq exchange delete {exchange} --yes",
+            "exchanges"),
     ];
 
     /// <summary>Records the problems of one queue. Runs on the replica's thread, for every queue.</summary>
@@ -118,7 +127,7 @@ public static partial class QueueProblems
             if (all > WorstQueues.MaxKept)
             {
                 yield return new OverviewProblem(
-                    Warning, kind.Code, $"in all, {all:N0} queues {kind.OfMany}",
+                    Warning, kind.Code, $"in all, {all:N0} {kind.Noun} {kind.OfMany}",
                     kind.Sort is null ? "begin with those that are named"
                         : $"to see them, sort the list of queues by {kind.Sort}");
             }
@@ -167,7 +176,7 @@ public static partial class QueueProblems
         (string place, string option) = host.Id == 0 ? ("", "") : ($" in {hostName}", $" --vhost {Quoted(hostName)}");
         return new OverviewProblem(
             Warning, kind.Code, $"{queue}{place} {kind.Text(affected.Messages)}{cause}", kind.Advice(Quoted(queue) + option),
-            Vhost: hostName, Queue: queue);
+            Vhost: hostName, Queue: affected.Name.IsOfExchange ? null : queue);
     }
 
     /// <summary>
@@ -180,5 +189,5 @@ public static partial class QueueProblems
 
     private sealed record Kind(
         string Code, Func<HostSurvey, WorstQueues> Queues, string OfMany, string? Sort, Func<long, string> Text,
-        Func<string, string> Advice);
+        Func<string, string> Advice, string Noun = "queues");
 }

@@ -36,9 +36,18 @@ internal sealed record QueueSurvey(
             QueueProblems.Check(host, name, counts, queues, idleMs);
         }
 
-        foreach ((QueueName name, MessageCounts counts) in queues.CountsOfExchanges())
+        foreach ((QueueName name, MessageCounts counts, long overdue) in queues.CountsOfExchanges())
         {
-            hosts[name.VirtualHost].Counts = hosts[name.VirtualHost].Counts.Plus(counts);
+            HostSurvey host = hosts[name.VirtualHost];
+            host.Counts = host.Counts.Plus(counts);
+            if (queues.FindExchange(name.VirtualHost, new(name.Utf8)) is null)
+            {
+                host.Orphaned.Add(name, counts.Delayed + counts.Parked);
+            }
+            else if (overdue > 0)
+            {
+                host.Overdue.Add(name, overdue);
+            }
         }
 
         foreach ((QueueName name, long held) in queues.StalledSince(queues.LastTimeMs + idleMs - QueueProblems.StalledMs))
@@ -119,6 +128,12 @@ internal sealed class HostSurvey(VirtualHostInfo host, long diskBytes, HostStati
 
     /// <summary>Streams that have removed messages before a reader of this node had read them.</summary>
     public WorstQueues Overtaken { get; } = new();
+
+    /// <summary>Delayed exchanges with messages that are due but cannot leave.</summary>
+    public WorstQueues Overdue { get; } = new();
+
+    /// <summary>Deleted exchanges whose delayed messages still wait.</summary>
+    public WorstQueues Orphaned { get; } = new();
 }
 
 /// <summary>Counts the queues that have one kind of problem, and keeps the queues with the most messages.</summary>

@@ -102,7 +102,7 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     private async Task<List<ImportNote>> LeaveOutQueuesOfConsumersAsync(JsonObject document)
     {
         HashSet<(string Host, string Name)> used = [];
-        foreach (JsonObject queue in Items(document, "queues").Where(queue => $"{queue["auto_delete"]}" == "true"))
+        foreach (JsonObject queue in Items(document, "queues").Where(queue => new ListedQueue(queue).IsAutoDelete))
         {
             (string Host, string Name) key = ($"{queue["vhost"]}", $"{queue["name"]}");
             try
@@ -140,8 +140,9 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     }
 
     /// <summary>
-    /// Leaves out the policies, limits and permissions that the target has. Otherwise a repeated command would lower a length
-    /// limit that was raised meanwhile, and the queue would drop messages that the source no longer has.
+    /// Leaves out the policies, limits and permissions that the target has, and the overrides of its queues. Otherwise a
+    /// repeated command would lower a length limit that was raised meanwhile, and the queue would drop messages that the source
+    /// no longer has.
     /// </summary>
     private async Task<ImportNote[]> KeepRulesOfTargetAsync(JsonObject document, CancellationToken cancellation)
     {
@@ -149,8 +150,21 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
         var existing = RulesOf(present).DistinctBy(KeyOf).ToDictionary(KeyOf);
         JsonObject[] kept = [.. RulesOf(document).Where(rule => existing.ContainsKey(KeyOf(rule)))];
         Keep(document, (_, item) => !kept.Contains(item));
+        var queues = Items(present, "queues").ToDictionary(KeyOf, queue => queue[ListedQueue.Overrides]);
+        List<ImportNote> notes = [];
+        foreach (JsonObject queue in Items(document, "queues").Where(queue => queues.ContainsKey(KeyOf(queue))))
+        {
+            if (queue[ListedQueue.Overrides] is { } overrides && !JsonNode.DeepEquals(overrides, queues[KeyOf(queue)]))
+            {
+                notes.Add(new("queue", $"{queue["name"]}", "has other overrides at the target, which stay", $"{queue["vhost"]}"));
+            }
+
+            queue.Remove(ListedQueue.Overrides);
+        }
+
         return
         [
+            .. notes,
             .. kept.Where(rule => _ruleFields.Any(field => !JsonNode.DeepEquals(rule[field], existing[KeyOf(rule)][field])))
                 .Select(rule => new ImportNote(
                     $"{rule["component"] ?? (rule["user"] is null ? "policy" : "permission")}", $"{rule["name"] ?? rule["user"]}",

@@ -5,6 +5,8 @@ namespace RaftMQ.Cli.Migrate;
 /// <summary>A queue as the management API of the source lists it. The counts of RabbitMQ are some seconds old.</summary>
 internal sealed class ListedQueue(JsonObject json)
 {
+    public const string Overrides = "raftmq_overrides";
+
     public string VirtualHost { get; } = $"{json["vhost"]}";
 
     public string Name { get; } = $"{json["name"]}";
@@ -17,9 +19,10 @@ internal sealed class ListedQueue(JsonObject json)
 
     public bool IsExclusive { get; } = IsTrue(json["exclusive"]);
 
-    public bool IsAutoDelete { get; } = IsTrue(json["auto_delete"]);
+    public bool IsAutoDelete { get; } = IsTrue(Overridden(json, "autoDelete", json["auto_delete"]));
 
-    public bool HasSingleConsumer { get; } = IsTrue(Field(json, "arguments", "x-single-active-consumer"));
+    public bool HasSingleConsumer { get; } =
+        IsTrue(Overridden(json, "singleActiveConsumer", Field(json, "arguments", "x-single-active-consumer")));
 
     public bool CanMove => !IsStream && !IsExclusive;
 
@@ -42,11 +45,12 @@ internal sealed class ListedQueue(JsonObject json)
 
     public long Bytes { get; } = Count(json["message_bytes"]) ?? 0;
 
-    public bool HasTimeToLive { get; } = Setting(json, "message-ttl") is not null;
+    public bool HasTimeToLive { get; } = Overridden(json, "timeToLiveMs", Setting(json, "message-ttl")) is not null;
 
     /// <summary>The time without use after which the queue is deleted; null for never.</summary>
     public TimeSpan? Expiry { get; } =
-        Count(Setting(json, "expires")) is { } ms ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : null;
+        Count(Overridden(json, "expiresUnusedMs", Setting(json, "expires"))) is > 0 and var ms
+            ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : null;
 
     /// <summary>How often a message may return before the queue gives it up; null for no limit.</summary>
     public long? DeliveryLimit { get; } = Count(json["delivery_limit"] ?? Setting(json, "delivery-limit"));
@@ -58,6 +62,10 @@ internal sealed class ListedQueue(JsonObject json)
     public override string ToString() => $"queue '{Name}' in vhost '{VirtualHost}'";
 
     private static bool IsTrue(JsonNode? node) => $"{node}" == "true";
+
+    /// <summary>In RaftMQ, an override replaces the value of the declaration and the policy.</summary>
+    private static JsonNode? Overridden(JsonObject json, string setting, JsonNode? otherwise) =>
+        json[Overrides] is JsonObject overrides && overrides.ContainsKey(setting) ? overrides[setting] : otherwise;
 
     private static JsonNode? Setting(JsonObject json, string key) =>
         Field(json, "arguments", "x-" + key) ?? Field(json, "effective_policy_definition", key);

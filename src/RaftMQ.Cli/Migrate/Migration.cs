@@ -347,7 +347,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
     {
         JsonObject[] exchanges = Array.FindAll(
             await source.ListAsync($"api/exchanges{HostPath}", CancellationToken.None),
-            exchange => $"{exchange["type"]}" == "x-delayed-message");
+            exchange => $"{exchange["type"]}" == "x-delayed-message" || exchange.ContainsKey("messages_delayed"));
         if (exchanges.Length > 0 && !source.IsRaftMq && (await source.ListAsync("api/nodes", CancellationToken.None)).Length > 1)
         {
             Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");

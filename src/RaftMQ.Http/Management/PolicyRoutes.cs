@@ -4,7 +4,6 @@ using RaftMQ.Broker;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Management;
 

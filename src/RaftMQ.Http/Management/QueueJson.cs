@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
+using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Management;
@@ -10,10 +11,14 @@ internal static class QueueJson
     /// <summary>The name of the default exchange in paths.</summary>
     public const string DefaultExchange = "amq.default";
 
+    /// <summary>The field that holds the overrides of a queue, in the format of <c>/v1</c>.</summary>
+    public const string Overrides = "raftmq_overrides";
+
     /// <summary>Returns a queue without its statistics in RabbitMQ's JSON format.</summary>
     /// <param name="node">The name of this node.</param>
-    public static JsonObject Of(QueueInfo queue, string host, string node) =>
-        new()
+    public static JsonObject Of(QueueInfo queue, string host, string node)
+    {
+        var json = new JsonObject
         {
             ["name"] = queue.Name.ToString(),
             ["vhost"] = host,
@@ -29,6 +34,13 @@ internal static class QueueJson
             ["effective_policy_definition"] = FieldJson.ToNode(queue.Layers.ToPolicyDefinition()),
             ["delivery_limit"] = queue.Settings.MaxFailures - 1,
         };
+        if (!queue.Layers.Overrides.IsEmpty)
+        {
+            json[Overrides] = new JsonObject(SettingValues.Of(queue.Layers.Overrides));
+        }
+
+        return json;
+    }
 
     /// <summary>Returns an exchange in RabbitMQ's JSON format.</summary>
     public static JsonObject Of(ExchangeInfo exchange, string host) => new()

@@ -4,7 +4,6 @@ using RaftMQ.Broker.History;
 using RaftMQ.Contracts;
 using RaftMQ.Http.Management.Statistics;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Management;
 

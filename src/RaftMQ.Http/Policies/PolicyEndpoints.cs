@@ -5,7 +5,6 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Management;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Policies;
 

@@ -45,8 +45,8 @@ internal static class SettingValues
     {
         QueueType? type = values.Remove(Type, out JsonNode? name) ? QueueDeclaration.TypeNamed((string?)name) : null;
         bool? isStream = values.Remove(Stream, out JsonNode? flag) ? (bool?)flag : null;
-        return type is not null && isStream == (type != QueueType.Stream)
-            ? throw Refused(Stream, $"{Stream} conflicts with {Type}", "send only the type")
+        return (isStream, type) is (false, null or QueueType.Stream) or (true, QueueType.Classic or QueueType.Quorum)
+            ? throw Refused(Stream, $"this value of {Stream} does not decide the type", $"send only the field {Type}")
             : isStream == true ? QueueType.Stream : type;
     }
 

@@ -90,7 +90,8 @@ internal sealed class DeadLetters(
         if (origin is { Deaths: [var death, ..] })
         {
             bool cameByName = death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys;
-            origin = cameByName ? null : Origin.Of(death.Exchange, death.RoutingKey, death.HadMoreKeys);
+            Origin before = Origin.Of(death.Exchange, death.RoutingKey, death.HadMoreKeys);
+            origin = origin.WasDelayed ? before.Delayed() : cameByName ? null : before;
         }
 
         _targets.Clear();
@@ -160,9 +161,9 @@ internal sealed class DeadLetters(
         _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
         Origin largest = _delayMs > 0 ? origin.Delayed() : origin;
         largest = _owed.Count == 0 ? largest : largest.WithOwedTo(uint.MaxValue);
-        if (OutcomeOf(space.CheckMove(_targets, message, largest, idBytes)) is not DeadLetterOutcome.Sent and var outcome)
+        if (space.CheckMove(_targets, message, largest, idBytes, queue.IsDelayQueue) is { Refusal: not Refusal.None } refused)
         {
-            return outcome;
+            return OutcomeOf(refused);
         }
 
         Message letter = message.Renewed(state.NowMs, hasOrigin: true)

@@ -184,7 +184,8 @@ internal sealed class Publishing(
         message = _targets.Count == 1 ? message : message.Returned(Message.Flag.Shared);
         foreach (Queue queue in _targets)
         {
-            bool isRefused = _full.FullQueue is not null && space.CheckQueue(queue, bodyLength).FullQueue is not null;
+            bool isRefused =
+                _full.FullQueue is not null && space.CheckQueue(queue, bodyLength, publish.IsStrict).FullQueue is not null;
             ulong? group = _group.IsOfHeader || queue.Settings.GroupByRoutingKey ? _group.Id : null;
             if (queue.IsDelayQueue)
             {

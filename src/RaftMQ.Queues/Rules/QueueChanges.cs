@@ -1,6 +1,5 @@
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Settings;
 using RaftMQ.Queues.State;
 
 namespace RaftMQ.Queues.Rules;

@@ -77,10 +77,24 @@ internal sealed class Space(EngineState state)
     /// <param name="message">The message before the move.</param>
     /// <param name="origin">The origin of the message in the target queues.</param>
     /// <param name="idBytes">The memory that the target queues need for the deduplication id.</param>
-    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0) =>
-        queues[0].Host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : state.Check(queues[0].Host, Resource.Messages, queues.Count - 1) is { Refusal: not Refusal.None } tooMany ? tooMany
-            : CheckMemoryOfMove(queues, message, origin, idBytes);
+    /// <param name="isDue">Whether the message comes from a delay queue.</param>
+    /// <remarks>
+    /// A move to queues that have no message for their consumers may use more of the memory reserve, and a due message may then
+    /// exceed the limit of messages by its copies. This prevents a deadlock: all messages could wait for space in a retry queue
+    /// or in an exchange, while no consumer gets a message and frees space.
+    /// </remarks>
+    public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0, bool isDue = false)
+    {
+        VirtualHostState host = queues[0].Host;
+        bool areIdle = (isDue || queues.Count == 1)
+            && queues.TrueForAll(to => to.Messages.Count == to.Messages.DeadLetters + to.Messages.Retried + to.Messages.Parked);
+        RequestResult refused = host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
+            : state.Check(host, Resource.Messages, areIdle ? 0 : queues.Count - 1);
+        long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
+        long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
+        return refused.Refusal != Refusal.None ? refused
+            : state.CheckMemory(host, bytes, areIdle ? Growth.Definition : Growth.Move);
+    }
 
     /// <summary>Whether a queue is within its limits with one more message, whatever its overflow mode.</summary>
     public static bool HasSpaceFor(Queue queue, in Message message) =>
@@ -112,19 +126,6 @@ internal sealed class Space(EngineState state)
 
     /// <summary>Forgets the planned memory.</summary>
     public void EndReservation() => _plannedMemory = default;
-
-    /// <summary>
-    /// Checks the memory for moving a message to other queues. If there is only one target queue and it has no message for its
-    /// consumers, the move may use more of the memory reserve (<see cref="Growth.Definition"/>). This prevents a deadlock: all
-    /// messages could wait in a retry queue for memory, while no consumer of the work queue gets a message and frees memory.
-    /// </summary>
-    private RequestResult CheckMemoryOfMove(List<Queue> queues, in Message message, Origin? origin, long idBytes)
-    {
-        long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
-        long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
-        bool isIdle = queues is [{ Messages: var target }] && target.Count == target.DeadLetters + target.Retried + target.Parked;
-        return state.CheckMemory(queues[0].Host, bytes, isIdle ? Growth.Definition : Growth.Move);
-    }
 
     private static RequestResult Full(Queue queue, Refusal refusal, QueueSetting setting) => new()
     {

@@ -51,20 +51,29 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     public RequestResult Execute(in DeleteExchange delete)
     {
         Exchange? exchange = Topology.Find(delete.VirtualHost, delete.Exchange);
-        Refusal refusal = exchange is null ? (delete.Exchange.IsEmpty ? Refusal.Reserved : Refusal.NoSuchExchange)
-            : Topology.IsPredefined(delete.Exchange) ? Refusal.Reserved
-            : delete.IfUnused && exchange.Outgoing.Any(binding => !binding.IsDead) ? Refusal.InUse
-            : Refusal.None;
+        var name = QueueName.OfExchange(delete.VirtualHost, delete.Exchange);
+        Queue? waiting = delete.DeletesMessages ? state.Queues.Find(name) : null;
+        Refusal refusal = exchange switch
+        {
+            _ when delete.Exchange.IsEmpty => Refusal.Reserved,
+            null => waiting is null ? Refusal.NoSuchExchange : Refusal.None,
+            _ when Topology.IsPredefined(delete.Exchange) => Refusal.Reserved,
+            _ => delete.IfUnused && exchange.Outgoing.Any(binding => !binding.IsDead) ? Refusal.InUse : Refusal.None,
+        };
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
         }
 
-        int bindings = exchange!.Bindings.Count(binding => !binding.IsDead);
-        Topology.Remove(exchange);
-        if (delete.DeletesMessages && state.Queues.Find(exchange.DelayQueue) is { } delayQueue)
+        int bindings = exchange?.Bindings.Count(binding => !binding.IsDead) ?? 0;
+        if (exchange is not null)
         {
-            removal.Remove(delayQueue);
+            Topology.Remove(exchange);
+        }
+
+        if (waiting is not null)
+        {
+            removal.Remove(waiting);
         }
 
         return new RequestResult { ExchangeDeleted = new(bindings) };

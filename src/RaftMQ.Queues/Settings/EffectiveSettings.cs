@@ -55,6 +55,8 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
         foreach ((string name, Field field) in RabbitKey.Index(OperatorPolicy?.Definition ?? default))
         {
             (RabbitKey key, SettingRow? row) = SettingTable.Keys.First(each => each.Key.Name == name);
+
+            // These two keys have no row. They are limits, and are compared as the time to live is.
             row = key == SettingTable.RetryMin || key == SettingTable.RetryMax ? SettingTable.Of(QueueSetting.TimeToLiveMs) : row;
             bool keeps = row is { IsLimit: true } && fields.TryGetValue(name, out Field first)
                 && row.IsLower(key.Values.Read(KeyValues.Of(first)), key.Values.Read(KeyValues.Of(field)));
@@ -97,7 +99,13 @@ public sealed class EffectiveSettings
         Apply(
             layers.OperatorPolicy?.Keys.Settings, SettingOrigin.OperatorPolicy,
             (row, cap) => row.IsLimit && (OriginOf(row.Setting) == SettingOrigin.Default || row.IsLower(cap, row.Get(Values))));
-        Values = OriginOf(QueueSetting.MaxParked) == SettingOrigin.Default ? Values : Values with { LimitsApplyToParked = false };
+        bool hasLengthCap = layers.OperatorPolicy?.Settings is { } caps
+            && (caps.Names(QueueSetting.MaxMessages) || caps.Names(QueueSetting.MaxBytes));
+        if (OriginOf(QueueSetting.MaxParked) is var origin and not SettingOrigin.Default
+            && (origin == SettingOrigin.Preset || !hasLengthCap))
+        {
+            Values = Values with { LimitsApplyToParked = false };
+        }
     }
 
     /// <summary>The value of each setting.</summary>
@@ -119,13 +127,22 @@ public sealed class EffectiveSettings
     public SettingOrigin OriginOf(QueueSetting setting) => _origins[(int)setting];
 
     /// <summary>
-    /// The first of some overrides that cannot act: the type of the queue lacks the setting, or the value needs another setting.
-    /// Null if all can act.
+    /// The first override that cannot act after a change: the type of the queue lacks the setting, or the value needs another
+    /// setting. Null if all can act. An older override counts only if it could act before.
     /// </summary>
-    public SettingRow? FirstIdleOf(SettingChanges overrides) => SettingTable.Rows.FirstOrDefault(row =>
-        overrides.Names(row.Setting) && (row.IsOf(Values.Type) ? IsIdle(row) : !overrides.AgreesWith(Values, row.Setting)));
+    public SettingRow? FirstIdleAfter(SettingChanges change)
+    {
+        var after = new EffectiveSettings(_layers.With(change));
+        return SettingTable.Rows.FirstOrDefault(row => (change.Names(row.Setting), row.IsOf(Values.Type)) switch
+        {
+            (true, true) => after.IsIdle(row),
+            (true, false) => !change.AgreesWith(after.Values, row.Setting),
+            _ => OriginOf(row.Setting) == SettingOrigin.Override && after.IsIdle(row) && !IsIdle(row),
+        });
+    }
 
-    private bool IsIdle(SettingRow row) => row.Needs?.IsMissing(Values) == true;
+    /// <summary>Whether somebody has set a value that cannot act.</summary>
+    private bool IsIdle(SettingRow row) => OriginOf(row.Setting) > SettingOrigin.Preset && row.Needs?.IsMissing(Values) == true;
 
     private static long? Lowest(IEnumerable<KeySettings?> layers, Func<KeySettings, long?> get) =>
         layers.OfType<KeySettings>().Min(get);
@@ -199,7 +216,7 @@ public sealed class EffectiveSettings
         if (Values is { DeadLetterStrategy: DeadLetterStrategy.AtLeastOnce, Overflow: not QueueOverflow.Reject })
         {
             Set(QueueSetting.DeadLetterStrategy, (long)preset.DeadLetterStrategy, below);
-            _ignored.Add("at-least-once (it needs the overflow reject-publish)");
+            _ignored.Add("at-least-once (it needs the overflow reject-publish as an argument or in a policy)");
         }
     }
 

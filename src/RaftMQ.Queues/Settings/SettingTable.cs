@@ -86,6 +86,9 @@ public static class SettingTable
         new(QueueSetting.RetryDelayMs, Time, s => s.RetryDelayMs, (s, v) => s with { RetryDelayMs = (long)v! })
         {
             Help = "The delay after the first failure. 0 means no delay after any failure.",
+            Needs = (
+                "a maxRetryDelayMs that is not lower, and delayedReturns other than disabled",
+                s => s.RetryDelayMs > (s.DelayedReturns == DelayedReturns.Disabled ? 0 : s.MaxRetryDelayMs)),
             Keys = [new("retry-delay", Own, Number(0, Time.Max))],
         },
         new(QueueSetting.RetryFactor, new(1, 10, MayBeNull: true), s => s.RetryFactor,
@@ -179,6 +182,7 @@ public static class SettingTable
         new(QueueSetting.IsolatePoison, Bit, s => s.IsolatePoison ? 1 : 0, (s, v) => s with { IsolatePoison = v == 1 })
         {
             Help = "A message is delivered alone once it has half of the allowed failures.",
+            Needs = ("maxFailures", s => s is { IsolatePoison: true, MaxFailures: 0 }),
             Keys = [new("isolate-poison", Own, Flag)],
         },
         new(QueueSetting.AllOrNone, Bit, s => s.AllOrNone ? 1 : 0, (s, v) => s with { AllOrNone = v == 1 })

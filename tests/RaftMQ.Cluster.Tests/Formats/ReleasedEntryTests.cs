@@ -70,6 +70,7 @@ public sealed class ReleasedEntryTests
         new DeclareExchange(Host, Name, new(ExchangeType.Direct) { Durable = false, IsDelayed = true }),
         new DeclareExchange(Host, Name, new(ExchangeType.Fanout) { Durable = true, HasEmptyAlternate = true }),
         new DeleteExchange(Host, Name) { IfUnused = true },
+        new DeleteExchange(Host, Name) { DeletesMessages = true },
         new Bind(Host, Exchange: Name, Target, RoutingKey: Key) { ToExchange = true, Arguments = Arguments },
         new Bind(Host, Exchange: Name, Target, RoutingKey: Key) { Removes = true, Session = 2 },
         new CreateVirtualHost(Name) { DefaultQueueType = QueueType.Quorum, Description = "text", Tags = "a,b" },
@@ -92,6 +93,7 @@ public sealed class ReleasedEntryTests
         new StoreOffset(Jobs, Reader: Name, Offset: 200) { QueueId = 3 },
         new StoreOffset(Jobs, Reader: Name, Offset: null),
         new ChangeMessage(Jobs, new MessageHandle(QueueId: 3, Position: 4), MessageAction.Move, Target),
+        new ChangeMessage(QueueName.OfExchange(Host, Name), new MessageHandle(QueueId: 3, Position: 4), MessageAction.Redrive),
         new PauseQueue(Jobs, IsPaused: true),
         default(SkipIds),
     ];
@@ -101,9 +103,8 @@ public sealed class ReleasedEntryTests
     [
         typeof(QueueSetting), typeof(QueueType), typeof(QueueOverflow), typeof(FailureCounting), typeof(DeadLetterStrategy),
         typeof(DeathReason), typeof(EngineLimit), typeof(Resource), typeof(ExchangeType), typeof(DelayedReturns),
-        typeof(PolicyScope),
-        typeof(SettleOutcome), typeof(PrefetchMode), typeof(MessageAction), typeof(UserCondition), typeof(UserRole),
-        typeof(NodeLimit), typeof(ChangeOutcome),
+        typeof(PolicyScope), typeof(SettleOutcome), typeof(PrefetchMode), typeof(MessageAction), typeof(UserCondition),
+        typeof(UserRole), typeof(NodeLimit), typeof(ChangeOutcome),
     ];
 
     private static IEnumerable<(string Name, byte[] Bytes)> Samples => Operations

@@ -161,6 +161,7 @@ public sealed class ReleasedFormatTests : IDisposable
 
         (await ReceiveAsync("left")).ShouldBe("shared, by topic");
         (await ReceiveAsync("right")).ShouldBe("shared, by header");
+        Values((await GetAsync("exchanges/later/messages"))["messages"], "body").ShouldBe("tomorrow");
     }
 
     private async Task RequirePoliciesAsync()

@@ -159,6 +159,32 @@ public sealed class AllowedDifferenceTests
             $"4 basic.get-ok {ours} {Death}").ShouldBe(row);
     }
 
+    [Theory]
+    [InlineData("alternate-exchange=other", "q", 0, "the alternate exchange")]
+    [InlineData("", "q", 0, null)]
+    [InlineData("", "full", 2, "a full target")]
+    [InlineData("", "q", 2, null)]
+    public void A_delayed_exchange_may_neither_lose_a_message_nor_repeat_one(string more, string queue, int ours, string? row) =>
+        RowOf(
+            $$"""
+            1 exchange.declare exchange=e type=x-delayed-message arguments={x-delayed-type=fanout {{more}}}
+            1 queue.declare queue=q
+            1 queue.declare queue=full arguments={x-max-length=5 x-overflow=reject-publish}
+            1 basic.publish exchange=e headers={x-delay=20}
+              0 queue.state queue={{queue}} messages=1
+            """,
+            $"0 queue.state queue={queue} messages={ours}").ShouldBe(row);
+
+    [Theory]
+    [InlineData("20", "`mandatory`")]
+    [InlineData("-20", null)]
+    public void Only_a_message_that_waits_may_lack_its_return(string delay, string? row) => RowOf(
+        $$"""
+        1 exchange.declare exchange=e type=x-delayed-message arguments={x-delayed-type=fanout}
+        1 basic.publish exchange=e mandatory headers={x-delay={{delay}}}
+          1 basic.return
+        """).ShouldBe(row);
+
     private static IEnumerable<string> RowsBelow(string heading) =>
         File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
             .SkipWhile(line => line != heading).Skip(1).TakeWhile(line => !line.StartsWith('#'))

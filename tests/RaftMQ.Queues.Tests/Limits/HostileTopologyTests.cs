@@ -47,7 +47,11 @@ public sealed class HostileTopologyTests
     private void Attack(int seed)
     {
         HostileShape[] shapes = Enum.GetValues<HostileShape>();
-        var topology = new HostileTopology(new RandomSource((ulong)seed), shapes[seed % shapes.Length], Size, host: 0);
+        HostileShape shape = shapes[seed % shapes.Length];
+
+        // A chain has an exchange for each queue. At the full size, it would leave no memory for one message with an id.
+        int size = shape == HostileShape.Chain ? Size * 2 / 3 : Size;
+        var topology = new HostileTopology(new RandomSource((ulong)seed), shape, size, host: 0);
         Apply(BatchWriter.Alone(new OpenRun(1, 0, 1)));
         Apply(BatchWriter.Alone(new ChangeLimits(new LimitChanges().Set(EngineLimit.MaxMemoryBytes, LimitBytes))));
         SendAll(topology.Declarations);
@@ -72,6 +76,7 @@ public sealed class HostileTopologyTests
             }
         }
 
+        string last = $"seed {seed}, {_engine.MemoryBytes} bytes, last result: {_results.Requests[^1]}";
         RequireHeapBelowLimit(seed);
         for (int i = 0; i < TimeEntries; i++)
         {
@@ -79,7 +84,7 @@ public sealed class HostileTopologyTests
             Apply(BatchWriter.Alone(default(AdvanceTime)));
         }
 
-        _engine.MessageCount.ShouldBePositive();
+        _engine.MessageCount.ShouldBePositive(last);
         RequireHeapBelowLimit(seed);
 
         // A delivered message takes more memory than a ready one, and deliveries are never refused.

@@ -56,6 +56,10 @@ internal sealed class RandomHistory
         {
             PlanDeletionOfUsedVirtualHost();
         }
+        else if (_seed % 200 == 19 && !_hasPlanned)
+        {
+            PlanDueMessagesWithObstacles();
+        }
         else if (_model.Queues.Count == 0 && _seed % 2 == 0 && _model.Limits == new EngineLimits())
         {
             _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(_requests.SmallLimits()))));
@@ -104,6 +108,44 @@ internal sealed class RandomHistory
         Request.Encode(new CreateVirtualHost(Utf8Text.Of("h")), []),
         Request.Encode(new DeclareQueue(QueueName.Of("a") with { VirtualHost = 1 }, QueueSettings.Default), []),
         Request.Encode(new DeleteVirtualHost(Utf8Text.Of("h")), [])]));
+
+    /// <summary>
+    /// Another rare start: due messages and dead letters meet a known id, a full queue, its deletion, and tight limits.
+    /// </summary>
+    private void PlanDueMessagesWithObstacles()
+    {
+        (Utf8Text x, Utf8Text y) = (Utf8Text.Of("x"), Utf8Text.Of("y"));
+        var delayed = new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true };
+        QueueSettings presets = QueueSettings.Default;
+        var z = Utf8Text.Of("amq.fanout");
+        QueueSettings expiring =
+            presets with { TimeToLiveMs = 500, DeadLetters = new(z, null), DeadLetterStrategy = DeadLetterStrategy.AtLeastOnce };
+        Publish repeated = Later(y, 5) with { Id = "i"u8.ToArray() };
+        Batch(
+            new DeclareExchange(0, x, delayed), new DeclareExchange(0, y, delayed),
+            new DeclareQueue(QueueName.Of("a"), presets with { MaxMessages = 1 }),
+            new DeclareQueue(QueueName.Of("b"), expiring),
+            new DeclareQueue(QueueName.Of("c"), presets with { DeduplicationWindowMs = 9_000 }),
+            BindTo(x, "a"), BindTo(x, "b"), BindTo(x, "c"), BindTo(y, "c"), BindTo(z, "a"), BindTo(z, "c"),
+            repeated, repeated, Later(x, 5_000));
+        Batch([.. Enumerable.Repeat<IOperation>(Later(x, 5), 8)]);
+        Advance(10);
+        Limit(new EngineLimits { MaxWorkPerEntry = 300 });
+        Advance(1_000);
+        Batch(new DeleteQueue(QueueName.Of("a")));
+        Advance(1_000);
+        Limit(new EngineLimits { MaxMessages = 1 });
+        Advance(5_000);
+
+        static Publish Later(Utf8Text exchange, long delayMs) =>
+            new(new MessageContent(exchange.Bytes, default, "due"u8.ToArray())) { DelayMs = delayMs };
+        static Bind BindTo(Utf8Text exchange, string queue) => new(0, exchange, Utf8Text.Of(queue), default);
+        void Batch(params IOperation[] operations) =>
+            _planned.Enqueue(new HistoryStep(0, _model.Runs[0].Id, 0, [.. operations.Select(each => Request.Encode(each, []))]));
+        void Limit(EngineLimits limits) => _planned.Enqueue(HistoryStep.Alone(new ChangeLimits(LimitChanges.To(limits))));
+        void Advance(long waitMs) => Array.ForEach(
+            [waitMs, 1, 1, 1, 1, 1], each => _planned.Enqueue(HistoryStep.Alone(default(AdvanceTime), each)));
+    }
 
     private void PlanBatch(int count)
     {

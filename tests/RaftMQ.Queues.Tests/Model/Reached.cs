@@ -67,7 +67,7 @@ internal sealed class Reached
         "Settle activates", "AdvanceTime activates", "PurgeQueue activates", "Receive activates", "evicts a blocked message",
         "RedriveQueue joins a free group", "Publish appends to a stream", "Settle appends to a stream",
         "ChangeMessage does Delete", "ChangeMessage does Redrive", "ChangeMessage does Move", "ChangeMessage activates",
-        .. ((string[])["Sent", "Refused", "TargetGone", "Unroutable", "Duplicate", "NeedsHeaders"])
+        .. ((string[])["Sent", "Refused", "TargetGone", "Unroutable", "Duplicate", "NeedsHeaders", "NoSpace", "NoWorkLeft"])
             .Select(outcome => $"routes a due message: {outcome}"),
         "Publish delays in an exchange", "Transaction delays in an exchange", "RouteDeadLetters delays in an exchange",
         "keeps a due message for a full queue", "makes a message due", "deletes waiting messages", "leaves waiting messages",

@@ -220,7 +220,6 @@ public sealed class DeadLettersTests
     [Theory]
     [InlineData(QueueOverflow.Reject)]
     [InlineData(QueueOverflow.DropOldest)]
-    [InlineData(QueueOverflow.DropOldest)]
     public void A_dead_letter_does_not_go_back_to_a_full_queue(QueueOverflow overflow)
     {
         _engine.Declare("dead");
@@ -241,7 +240,6 @@ public sealed class DeadLettersTests
     }
 
     [Theory]
-    [InlineData(QueueOverflow.DropOldest)]
     [InlineData(QueueOverflow.DropOldest)]
     public void A_redrive_leaves_messages_parked_that_a_full_queue_would_give_up(QueueOverflow overflow)
     {

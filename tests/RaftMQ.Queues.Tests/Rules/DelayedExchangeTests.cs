@@ -94,6 +94,25 @@ public sealed class DelayedExchangeTests
     }
 
     [Fact]
+    public void A_virtual_host_that_is_full_of_waiting_messages_still_delivers_them()
+    {
+        Subscribe("a");
+        Subscribe("b");
+        _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 5)));
+        Array.ForEach(["1", "2", "3", "4", "5"], body => Publish(body, 100));
+
+        for (int second = 0; second < 5; second++)
+        {
+            _test.Wait(1_000);
+            _test.Engine.MessageCount.ShouldBeLessThanOrEqualTo(6);
+            _test.Do(new PurgeQueue(QueueName.Of("a")));
+            _test.Do(new PurgeQueue(QueueName.Of("b")));
+        }
+
+        (_test.Queue("a").Counters.Purged, _test.Queue("b").Counters.Purged, Waiting).ShouldBe((5, 5, 0));
+    }
+
+    [Fact]
     public void Priority_group_deduplication_and_time_to_live_act_in_the_final_queue()
     {
         Subscribe("q", QueueSettings.Default with { MaxPriority = 5, MaxPerGroup = 1, DeduplicationWindowMs = 9_000 });

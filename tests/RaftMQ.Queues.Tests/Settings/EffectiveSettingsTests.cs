@@ -130,6 +130,14 @@ public sealed class EffectiveSettingsTests
     }
 
     [Theory]
+    [InlineData("", "", true)]
+    [InlineData("max-parked=99", "", false)]
+    [InlineData("max-parked=99", "max-length-bytes=5", true)]
+    public void A_limit_of_parked_messages_replaces_the_length_limits_except_those_of_an_operator(
+        string arguments, string ofOperator, bool apply) =>
+        Of(Classic, arguments, "max-length=3", ofOperator).LimitsApplyToParked.ShouldBe(apply);
+
+    [Theory]
     [InlineData(Classic, "max-length=3")]
     [InlineData(Quorum, "max-length=3 overflow=reject-publish-dlx")]
     public void A_queue_with_the_presets_refuses_under_the_limit_of_a_policy(QueueType type, string policy) =>

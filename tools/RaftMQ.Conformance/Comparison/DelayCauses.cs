@@ -10,21 +10,25 @@ internal static class DelayCauses
 
     /// <summary>Recognises that the plugin returns a message that it holds.</summary>
     public static bool ReturnsNothing(Difference difference, History history) =>
-        HasDelayedExchange(difference.Recording) && difference.Step.Headers.ContainsKey("x-delay")
+        HasDelayedExchange(difference.Recording)
+        && difference.Step.Headers.GetValueOrDefault("x-delay") is (long and > 0) or TypedInteger or double or string
         && difference.Extra.Count == 0 && difference.Missing.All(seen => seen.Name == "basic.return");
 
     /// <summary>Recognises the additional copy that the plugin gives to the alternate exchange when it begins to hold.</summary>
     public static bool AlternatesWhenDue(Difference difference, History history) =>
-        HasDelays(difference)
-        && difference.Recording.Steps.Any(step => step.Fields.Nested("definition").ContainsKey("alternate-exchange")
-            || (step.Arguments.ContainsKey("x-delayed-type") && step.Arguments.ContainsKey("alternate-exchange")))
+        HasDelays(difference) && history.HasDelayedExchangeWithAlternate && difference.IsOnlyInMessages
         && (difference.Surplus < 0 || (difference.Surplus == 0 && history.Queues.Any(history.GivesUpMessages))
             || difference.Missing.Any(seen => seen.IsDelivery && IsUndelayed(seen)));
 
     /// <summary>Recognises a due message that the plugin has lost at a full queue, and that RaftMQ delivers later.</summary>
-    public static bool WaitsForSpace(Difference difference, History history) =>
-        HasDelays(difference) && history.Queues.Any(queue => history.Rejects(queue) && history.HasLimit(queue))
-        && (difference.Surplus > 0 || difference.Extra.Any(seen => seen.IsDelivery && !IsUndelayed(seen)));
+    public static bool WaitsForSpace(Difference difference, History history)
+    {
+        string[] refusing = [.. history.Queues.Where(queue => history.Rejects(queue) && history.HasLimit(queue))];
+        bool mayPassOn = refusing.Any(queue => history.Has(queue, "dead-letter-exchange"));
+        return HasDelays(difference) && refusing.Length > 0 && difference.IsOnlyInMessages
+            && difference.OtherCounts.All(count => count.Surplus > 0 && (mayPassOn || refusing.Contains(count.Queue)))
+            && (difference.Surplus > 0 || difference.Extra.Any(seen => seen.IsDelivery && !IsUndelayed(seen)));
+    }
 
     /// <summary>Recognises that the plugin has put a due message into a quorum queue that was over its limit.</summary>
     public static bool KeepsQuorumLimit(Difference difference, History history) =>

@@ -53,6 +53,10 @@ internal sealed class History(Recording recording)
         || step.Fields.Text("type") is "headers" or "x-delayed-message"
         || step.Headers.ContainsKey("CC") || step.Headers.ContainsKey("BCC")));
 
+    /// <summary>Whether an argument or a policy has given an alternate exchange to a delayed exchange.</summary>
+    public bool HasDelayedExchangeWithAlternate => _accepted.Exists(step => step.Arguments.ContainsKey("x-delayed-type")
+        && (step.Arguments.ContainsKey("alternate-exchange") || HasInPolicy(step.Fields.Text("exchange"), "alternate-exchange")));
+
     private IEnumerable<Method> Declarations =>
         _accepted.Where(step => step.Name == "queue.declare" && !step.Fields.Flag("passive"));
 

@@ -34,7 +34,7 @@ internal sealed class TopologyMix(string[] queues, bool hasCircle, bool hasTypes
             1 => ClientRequest.Of(new DeleteQueue(queue) { IfEmpty = random.Percent(30) }, key),
             2 when random.Percent(25) => ClientRequest.Of(
                 new ChangeQueue(queue, new SettingChanges())
-                    { Removed = [.. DrawChanges(random).Values.Select(each => each.Row.Setting)] },
+                { Removed = [.. DrawChanges(random).Values.Select(each => each.Row.Setting)] },
                 key),
             2 => ClientRequest.Of(new ChangeQueue(queue, DrawChanges(random)), key),
             3 or 4 or 5 => ClientRequest.Of(new RedriveQueue(queue) { ToSource = random.Percent(60) }, key),

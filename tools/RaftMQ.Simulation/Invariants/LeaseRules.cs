@@ -1,7 +1,6 @@
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
 
 namespace RaftMQ.Simulation.Invariants;
 

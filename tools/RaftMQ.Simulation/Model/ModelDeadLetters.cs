@@ -99,8 +99,13 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     public void Move(ModelQueue queue, ModelMessage message, ModelQueue target)
     {
         ModelOrigin? origin = message.Origin?.Deaths is not [var death, ..] ? message.Origin
-            : death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys ? null
-            : new ModelOrigin(death.Exchange, death.RoutingKey) { HasMoreKeys = death.HadMoreKeys };
+            : death.Exchange.IsEmpty && death.RoutingKey == death.Queue && !death.HadMoreKeys && !message.Origin.WasDelayed
+                ? null
+            : new ModelOrigin(death.Exchange, death.RoutingKey)
+            {
+                HasMoreKeys = death.HadMoreKeys,
+                WasDelayed = message.Origin.WasDelayed,
+            };
         target.Add(CopyOf(message, copies: 1) with { Origin = origin });
         RemoveMoved(queue, message);
         queue.LeaveGroup(message);

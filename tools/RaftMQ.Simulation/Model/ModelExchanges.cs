@@ -217,6 +217,13 @@ internal sealed class ModelExchanges(ModelEngine engine)
     public RequestResult Do(DeleteExchange delete)
     {
         ModelExchange? exchange = Find(delete.VirtualHost, delete.Exchange);
+        if (exchange is null && delete.DeletesMessages
+            && engine.Find(QueueName.OfExchange(delete.VirtualHost, delete.Exchange)) is { } leftBehind)
+        {
+            engine.QueueChanges.Delete(leftBehind);
+            return new RequestResult { ExchangeDeleted = new(0) };
+        }
+
         Refusal refusal = delete.Exchange.IsEmpty ? Refusal.Reserved
             : exchange is null ? Refusal.NoSuchExchange
             : exchange.IsPredefined ? Refusal.Reserved

@@ -97,9 +97,9 @@ internal sealed class ModelPublishing(ModelEngine engine)
         }
 
         ModelMessage message = MessageOf(publish);
-        ModelQueue[] full =
-            [.. queues.Where(queue => publish.MayBePartial && CheckSpace(queue, message, []).Refusal != Refusal.None)];
-        RequestResult firstFull = full.Length > 0 ? CheckSpace(full[0], message, []) : default;
+        RequestResult Check(ModelQueue queue) => CheckSpace(queue, message, [], publish.IsStrict);
+        ModelQueue[] full = [.. queues.Where(queue => publish.MayBePartial && Check(queue).Refusal != Refusal.None)];
+        RequestResult firstFull = full.Length > 0 ? Check(full[0]) : default;
         queues = [.. queues.Where(queue => !full.Contains(queue) || DeadLettersRefused(queue))];
         foreach (ModelQueue queue in queues)
         {

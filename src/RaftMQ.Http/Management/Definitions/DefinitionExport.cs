@@ -1,8 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
 
@@ -16,9 +14,6 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
 {
     /// <summary>The flag of a queue that has the presets.</summary>
     public const string Presets = "raftmq_presets";
-
-    /// <summary>The field that holds the overrides of a queue, in the format of <c>/v1</c>.</summary>
-    public const string Overrides = "raftmq_overrides";
 
     /// <summary>The field that holds all keys of a policy, if RabbitMQ would refuse some of them.</summary>
     public const string OwnDefinition = "raftmq_definition";
@@ -43,6 +38,7 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
     [
         "name", "vhost", "type", "durable", "auto_delete", "internal", "arguments", "source", "destination", "destination_type",
         "routing_key",
+        QueueJson.Overrides,
     ];
 
     private readonly Dictionary<uint, string> _hosts =
@@ -118,12 +114,6 @@ internal sealed class DefinitionExport(HttpContext context, Definitions definiti
         if (queue.Declaration.HasPresets)
         {
             described[Presets] = true;
-        }
-
-        if (queue.Layers.Overrides is { IsEmpty: false } overrides)
-        {
-            described[Overrides] =
-                JsonSerializer.SerializeToNode(SettingValues.Of(overrides), HttpJson.TypeOf<QueueSettingValues>());
         }
 
         return described;

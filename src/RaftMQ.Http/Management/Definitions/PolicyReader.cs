@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Http.Policies;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
 

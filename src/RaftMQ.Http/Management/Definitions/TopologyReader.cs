@@ -4,7 +4,6 @@ using RaftMQ.Contracts;
 using RaftMQ.Http.Queues;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Http.Management;
 
@@ -22,7 +21,7 @@ internal sealed class TopologyReader
     private const string OfRabbitMq = "amq.rabbitmq.";
 
     private static readonly string[] _queueFields =
-        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.Presets, DefinitionExport.Overrides];
+        ["name", "durable", "auto_delete", "arguments", "type", DefinitionExport.Presets, QueueJson.Overrides];
 
     private static readonly string[] _exchangeFields = ["name", "type", "durable", "auto_delete", "internal", "arguments"];
 
@@ -114,7 +113,7 @@ internal sealed class TopologyReader
         bool isNew = _queues.TryAdd(item, declaration);
         var layers = new SettingLayers(_queues[item])
         {
-            Overrides = SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(DefinitionExport.Overrides) ?? []),
+            Overrides = SettingValues.ToChanges(fields.NativeObject<QueueSettingValues>(QueueJson.Overrides) ?? []),
         };
         if (layers.Overrides.Values.FirstOrDefault(each => !each.Row.IsOf(layers.Declaration.Type)).Row is { } row)
         {
@@ -181,7 +180,7 @@ internal sealed class TopologyReader
             : DifferenceOf(withPresets, declaration) is null ? withPresets
             : throw ImportPlan.Invalid(
                 $"a queue with {DefinitionExport.Presets} is durable, and has no argument but its type",
-                $"use {DefinitionExport.Overrides} for its settings");
+                $"use {QueueJson.Overrides} for its settings");
     }
 
     private static string? DifferenceOf(QueueDeclaration current, QueueDeclaration wanted) => current.Difference(wanted) switch

@@ -53,6 +53,38 @@ public sealed class DelayedMessageCommandTests : ServiceCommandTestBase
         (await RunAsync("peek later --exchange --state ready")).Error.ShouldContain("have no --state");
     }
 
+    [Fact]
+    public async Task The_overview_names_overdue_messages_and_those_of_a_deleted_exchange_until_they_are_deleted()
+    {
+        await FillAsync();
+        await OutputAsync("queue set later --max-messages 0");
+        await Api.SkipTimeAsync(7_200_000);
+        await ShouldReportAsync("later is an exchange with 2 due messages that cannot leave");
+
+        await Api.Delete("/api/exchanges/%2F/later");
+        await ShouldReportAsync("later is a deleted exchange that has left 3 delayed messages");
+
+        await OutputAsync("exchange delete later --yes");
+        (await RunAsync("peek later --exchange")).Error.ShouldContain("no delayed exchange has the name");
+    }
+
+    [Fact]
+    public async Task A_delayed_exchange_without_its_routing_type_is_refused_with_the_name_of_the_argument()
+    {
+        Api.Login = "guest:guest";
+
+        (await Api.Put("/api/exchanges/%2F/later", """{"type":"x-delayed-message"}""")).Body.ShouldContain("x-delayed-type");
+    }
+
+    private async Task ShouldReportAsync(string problem)
+    {
+        Api.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
+        string overview = "";
+        await Eventually.TrueAsync(
+            async () => (overview = (await Api.Get("/v1/overview")).Body).Contains(problem, StringComparison.Ordinal),
+            () => overview);
+    }
+
     /// <summary>The queue has the name of the exchange, as with MassTransit.</summary>
     private async Task FillAsync()
     {

@@ -65,10 +65,12 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         await OutputAsync("queue set log --max-messages 2");
 
         (await OutputAsync("queue list")).ShouldEndWith("first-offset\tnext-offset\nlog\tstream\t2\t0\t0\t0\t0\t0\t3\t5\n");
-        (await OutputAsync("queue show log")).ShouldEndWith("first-offset\t3\nnext-offset\t5\nreader audit\toffset 1, lag 4\n");
+        (await OutputAsync("queue show log"))
+            .ShouldEndWith("first-offset\t3\nnext-offset\t5\noverrides\tmax-messages\nreader audit\toffset 1, lag 4\n");
         (await OutputAsync("queue explain log")).ShouldEndWith(
             "raftmq read log\nits retention (max-messages 2) has removed 3 messages\n"
-            + "the reader \"audit\" is 4 messages behind; the stream has removed 2 of them\n");
+            + "the reader \"audit\" is 4 messages behind; the stream has removed 2 of them\n"
+            + "overrides, which raftmq queue unset log removes, set: max-messages 2\n");
         (await RunAsync("read log --reader audit"))
             .ShouldBe((0, "m3\nm4\n", "skipped 2 messages that the stream no longer has; continuing at offset 3\n"));
     }

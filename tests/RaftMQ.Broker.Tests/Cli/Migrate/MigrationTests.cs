@@ -227,6 +227,23 @@ public sealed class MigrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Overrides_are_copied_once_and_the_one_for_auto_delete_does_not_delete_the_source()
+    {
+        await _source.FillAsync("jobs", Numbers(30));
+        await _source.SendAsync("PATCH", "v1/queues/jobs", """{"maxMessages":30,"autoDelete":true}""");
+        await RunAsync();
+        $"{(await _target.GetAsync("v1/queues/jobs"))?["overrides"]?["maxMessages"]}".ShouldBe("30");
+        (await _source.CountAsync("jobs", "ready")).ShouldBe(0);
+        await _target.SendAsync("PATCH", "v1/queues/jobs", """{"maxMessages":32}""");
+        await _source.FillAsync("jobs", ["a", "b"]);
+
+        MigrationReport report = await RunAsync();
+
+        (await _target.CountAsync("jobs", "ready")).ShouldBe(32);
+        report.Definitions.Warnings.ShouldContain(note => note.Kind == "queue" && note.Name == "jobs");
+    }
+
+    [Fact]
     public async Task Messages_that_wait_in_an_exchange_are_named()
     {
         await _source.SendAsync("PUT", "v1/exchanges/later", """{"type":"fanout","delayed":true}""");

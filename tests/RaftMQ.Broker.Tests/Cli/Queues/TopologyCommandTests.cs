@@ -15,6 +15,7 @@ public sealed class TopologyCommandTests : ServiceCommandTestBase
     public async Task An_override_is_set_shown_capped_and_removed()
     {
         await OutputAsync("queue create jobs --type quorum --max-failures 3");
+        Api.Login = "guest:guest";
         await Api.Put("/api/operator-policies/%2F/cap", """{"pattern":"jobs","definition":{"max-length":5}}""");
 
         (await OutputAsync("queue set jobs --max-messages 9"))

@@ -36,7 +36,7 @@ public sealed class HashExchangeTests
         (await service.Get(Parts)).ShouldRespond(
             200,
             """{"exchange":"parts","type":"consistent-hash","alternateExchange":"rest","autoDelete":false,"internal":false,"""
-                + "\"hashHeader\":\"h\"}");
+                + "\"delayed\":false,\"messages\":0,\"hashHeader\":\"h\"}");
         service.Login = "guest:guest";
         (await service.Get("/api/exchanges/%2F/parts?columns=type,arguments")).Body
             .ShouldBe("""{"type":"x-consistent-hash","arguments":{"alternate-exchange":"rest","hash-header":"h"}}""");

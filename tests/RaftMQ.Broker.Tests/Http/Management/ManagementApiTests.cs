@@ -1,5 +1,4 @@
 using System.Text.Json;
-using RaftMQ.Http.Management;
 using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
@@ -295,7 +294,7 @@ public sealed class ManagementApiTests
 
         (await second.Get("/api/definitions")).Body.ShouldBe(definitions);
         definitions.ShouldContain("x-match");
-        definitions.ShouldContain(""":true,"raftmq_overrides":{"maxFailures":4,"deadLetterQueue":null,""");
+        definitions.ShouldContain("""{"maxFailures":4,"deadLetterQueue":null,"deadLetterExchange":"dead",""");
         (await first.Get("/api/definitions")).Json.GetProperty("policies").GetRawText()
             .ShouldNotContain("slow", customMessage: "RabbitMQ refuses a policy without a setting");
         (await second.Post("/api/definitions", """{"queues":[{"name":"a","vhost":"nope"}]}""")).Status.ShouldBe(400);

@@ -160,8 +160,8 @@ public sealed class OpenApiTests : IAsyncLifetime
             .Select(code => code.GetString()).ShouldBe(Reason.All.Select(reason => reason.Token));
         JsonElement settings = schemas.GetProperty("QueueSettingValues").GetProperty("properties");
         settings.EnumerateObject().Select(setting => setting.Name).ShouldBe(["type", "stream", .. SettingValues.Names]);
-        foreach (QueueSetting setting in Enum.GetValues<QueueSetting>()
-            .Where(each => SettingValues.Names.Contains(SettingText.NameOf(each)) && QueueSettings.RangeOf(each).Max > 3))
+        foreach (QueueSetting setting in SettingTable.Rows.Where(row => row is { Words.IsEmpty: true, Range.Max: > 1 })
+            .Select(row => row.Setting))
         {
             ShouldHaveRange(settings.GetProperty(SettingText.NameOf(setting)), QueueSettings.RangeOf(setting));
             settings.GetProperty(SettingText.NameOf(setting)).GetProperty("default").GetRawText()

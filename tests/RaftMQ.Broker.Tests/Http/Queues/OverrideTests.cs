@@ -1,6 +1,6 @@
 using System.Text.Json;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
+using RaftMQ.Contracts;
 using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
@@ -16,7 +16,7 @@ public sealed class OverrideTests
     [Fact]
     public async Task An_override_changes_one_setting_and_not_the_declaration_until_it_is_removed()
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await StartAsync();
         await service.Put(Declared, Declaration);
 
         await service.Patch(Jobs, """{"maxMessages":3,"timeToLiveMs":null}""");
@@ -39,7 +39,7 @@ public sealed class OverrideTests
     [Fact]
     public async Task Each_value_names_its_layer_and_a_capped_override_is_reported()
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await StartAsync();
         await service.Put(Declared, Declaration);
         await service.Put("/v1/policies/p", """{"pattern":"^j","settings":{"maxFailures":7,"retryDelayMs":5}}""");
         await service.Put("/api/operator-policies/%2F/cap", """{"pattern":"^j","definition":{"max-length-bytes":100}}""");
@@ -58,8 +58,8 @@ public sealed class OverrideTests
     [Fact]
     public async Task Presets_and_overrides_travel_in_definitions()
     {
-        await using Service first = await Service.StartAsync();
-        await using Service second = await Service.StartAsync();
+        await using Service first = await StartAsync();
+        await using Service second = await StartAsync();
         await first.Put(Declared, Declaration);
         await first.Patch(Jobs, """{"maxMessages":null,"deadLetterQueue":"own"}""");
         await first.Put("/v1/queues/own", """{"type":"quorum","maxFailures":3}""");
@@ -81,7 +81,7 @@ public sealed class OverrideTests
     public async Task A_new_queue_has_the_default_type_but_a_topic_is_never_a_stream(
         QueueType ofNode, string ofHost, string ofQueue, string ofTopic)
     {
-        await using Service service = await Service.StartAsync(access: new AccessOptions { DefaultQueueType = ofNode });
+        await using Service service = await StartAsync(ofNode);
         (await service.Put("/v1/vhosts/%2F" + ofHost)).Status.ShouldBe(200);
 
         await service.Put(Jobs);
@@ -99,15 +99,27 @@ public sealed class OverrideTests
     [InlineData("classic", """{"groupByRoutingKey":true}""", "needs maxPerGroup")]
     [InlineData("classic", """{"overflow":"reject-and-dead-letter"}""", "needs a dead-letter")]
     [InlineData("classic", """{"retryDelayMs":0,"delayedReturns":"all"}""", "needs a retry delay")]
+    [InlineData("classic", """{"retryDelayMs":3600000}""", "maxRetryDelayMs")]
+    [InlineData("classic", """{"isolatePoison":true,"maxFailures":0}""", "needs maxFailures")]
     [InlineData("quorum", """{"maxPriority":5}""", "32 priorities")]
     [InlineData("stream", """{"maxFailures":5}""", "a stream does not have")]
     public async Task A_setting_that_cannot_act_is_refused(string type, string settings, string reason)
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await StartAsync();
 
         (await service.Put(Jobs, $$"""{"type":"{{type}}",{{settings[1..]}}""")).ShouldBeProblem(Reason.BadValue, reason);
         (await service.Put(Jobs, $$"""{"type":"{{type}}"}""")).Status.ShouldBe(201);
         (await service.Patch(Jobs, settings)).ShouldBeProblem(Reason.BadValue, reason);
+    }
+
+    [Fact]
+    public async Task A_change_is_refused_if_an_earlier_override_could_no_longer_act()
+    {
+        await using Service service = await StartAsync();
+        await service.Put(Jobs, """{"maxPerGroup":1,"groupByRoutingKey":true}""");
+
+        (await service.Patch(Jobs, """{"maxPerGroup":0}""")).ShouldBeProblem(Reason.BadValue, "groupByRoutingKey needs");
+        (await service.Patch(Jobs, """{"maxPerGroup":0,"groupByRoutingKey":false,"maxFailures":0}""")).Status.ShouldBe(200);
     }
 
     [Theory]
@@ -116,7 +128,7 @@ public sealed class OverrideTests
     [InlineData("timeToLiveMs")]
     public async Task A_message_for_a_stream_is_refused_with_an_option_that_cannot_act(string option)
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await StartAsync();
         await service.Put(Jobs, """{"type":"stream"}""");
 
         Reply refused = await service.Post(Jobs + "/messages", $$"""{"body":"m","{{option}}":5}""");
@@ -128,7 +140,7 @@ public sealed class OverrideTests
     [Fact]
     public async Task The_diagnosis_names_what_the_management_API_has_accepted_without_effect()
     {
-        await using Service service = await Service.StartAsync();
+        await using Service service = await StartAsync();
         await service.Put("/api/queues/%2F/log", """{"durable":true,"arguments":{"x-queue-type":"stream"}}""");
         await service.Post(
             "/api/exchanges/%2F/amq.default/publish", """{"properties":{"priority":3},"routing_key":"log","payload":"m"}""");
@@ -138,6 +150,13 @@ public sealed class OverrideTests
         declared.Header("RaftMQ-Warning").ShouldNotBeNull().ShouldContain("groupByRoutingKey (it needs maxPerGroup)");
         (await service.Get(Jobs + "?diagnose=true")).Body.ShouldContain("it needs maxPerGroup");
         (await service.Get("/v1/queues/log?diagnose=true")).Body.ShouldContain("the delay, priority or time to live");
+    }
+
+    private static async Task<Service> StartAsync(QueueType type = QueueType.Classic)
+    {
+        Service service = await Service.StartAsync(new EngineLimits(), access: new AccessOptions { DefaultQueueType = type });
+        service.Login = "guest:guest";
+        return service;
     }
 
     private static async Task PublishAsync(Service service, params string[] bodies)
