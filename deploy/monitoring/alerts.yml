@@ -111,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} parked messages"
-          description: "Find them with raftmq queue list. Remove the cause, then run raftmq queue redrive."
+          description: "The overview says where they are. Remove the cause, then run raftmq queue redrive."
 
       - alert: RaftMQQueueFull
         expr: sum by (job) (rate(raftmq_refusals_total{error_type=~"queue-full|cluster-full"}[5m])) > 0

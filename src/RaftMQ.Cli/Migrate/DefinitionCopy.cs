@@ -140,19 +140,19 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     }
 
     /// <summary>
-    /// Leaves out the policies, limits and permissions that the target has, and the overrides of its queues. Otherwise a
-    /// repeated command would lower a length limit that was raised meanwhile, and the queue would drop messages that the source
-    /// no longer has.
+    /// Leaves out the policies, limits and permissions that the target has, and the overrides of a queue that has some there.
+    /// Otherwise a repeated command would lower a length limit that was raised meanwhile, and the queue would drop messages
+    /// that the source no longer has.
     /// </summary>
     private async Task<ImportNote[]> KeepRulesOfTargetAsync(JsonObject document, CancellationToken cancellation)
     {
         JsonObject present = await target.GetAsync("api/definitions", cancellation) as JsonObject ?? [];
         var existing = RulesOf(present).DistinctBy(KeyOf).ToDictionary(KeyOf);
-        JsonObject[] kept = [.. RulesOf(document).Where(rule => existing.ContainsKey(KeyOf(rule)))];
+        HashSet<JsonObject> kept = [.. RulesOf(document).Where(rule => existing.ContainsKey(KeyOf(rule)))];
         Keep(document, (_, item) => !kept.Contains(item));
         var queues = Items(present, "queues").ToDictionary(KeyOf, queue => queue[ListedQueue.Overrides]);
         List<ImportNote> notes = [];
-        foreach (JsonObject queue in Items(document, "queues").Where(queue => queues.ContainsKey(KeyOf(queue))))
+        foreach (JsonObject queue in Items(document, "queues").Where(queue => queues.GetValueOrDefault(KeyOf(queue)) is not null))
         {
             if (queue[ListedQueue.Overrides] is { } overrides && !JsonNode.DeepEquals(overrides, queues[KeyOf(queue)]))
             {

@@ -353,6 +353,14 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
             Warn("each node of RabbitMQ counts only its own delayed messages; use --dry-run with each node before you stop them");
         }
 
+        // RaftMQ lists no deleted exchange, but its overview names those that have left messages.
+        JsonNode? overview = source.IsRaftMq ? await source.GetAsync("v1/overview", CancellationToken.None) : null;
+        JsonArray problems = overview?["problems"] as JsonArray ?? [];
+        foreach (JsonNode? problem in problems.Where(each => $"{each!["code"]}" == "exchange-deleted"))
+        {
+            Warn($"at the source, {problem!["text"]}");
+        }
+
         return exchanges.Select(exchange => new LeftMessages(
                 $"{exchange["vhost"]}", null, "delayed", ListedQueue.Count(exchange["messages_delayed"]),
                 $"they wait in the exchange '{exchange["name"]}'; repeat the command when they are due, or use --follow"))

@@ -57,7 +57,7 @@ internal static class MessageRoutes
         string implied = fields.OptionalFlag("requeue") == false ? "ack_requeue_false" : "ack_requeue_true";
         SettleOutcome outcome = (fields.Text("ackmode") ?? implied) switch
         {
-            "ack_requeue_true" => SettleOutcome.Nack,
+            "ack_requeue_true" => SettleOutcome.Release,
             "ack_requeue_false" => SettleOutcome.Accept,
             "reject_requeue_true" => SettleOutcome.Fail,
             "reject_requeue_false" => SettleOutcome.Discard,

@@ -110,7 +110,7 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         if (error is null && exactName is null)
         {
             regex = RegexParser.Compile(Pattern, out string? reason);
-            error = regex is null ? $"the pattern {Pattern} is refused: {reason}" : null;
+            error = regex is null ? $"the pattern {Pattern} is refused as a regular expression: {reason}" : null;
         }
 
         KeySettings? keys = error is null ? KeySettings.Read(Find) : null;

@@ -33,6 +33,9 @@ internal sealed class Publishing(
     /// <summary>The origin of the current message in the delay queues on its route; null if there are none.</summary>
     private Origin? _delayed;
 
+    /// <summary>Consecutive messages usually have the same route, so they share an origin unless they have ids.</summary>
+    private (Origin Plain, Origin Delayed) _lastDelayed;
+
     /// <summary>
     /// The id of the current message's group, and whether it comes from a header instead of the routing key. Valid only if a
     /// target has groups.
@@ -135,7 +138,7 @@ internal sealed class Publishing(
         }
 
         _exchange = exchange.IsEmpty ? null : state.Topology.Find(publish.VirtualHost, exchange)!;
-        (_delayMs, _delayed) = (route.DelayMs, route.DelayMs > 0 ? OriginOf(publish)!.Delayed(new(publish.Id)) : null);
+        (_delayMs, _delayed) = (route.DelayMs, route.DelayMs > 0 ? DelayedOriginOf(publish) : null);
         if (_exchange is { Settings.IsInternal: true })
         {
             return new RequestResult { Refusal = Refusal.InternalExchange };
@@ -297,6 +300,17 @@ internal sealed class Publishing(
             && last.HasMoreKeys == publish.HasMoreKeys
             ? last
             : _origin = Origin.Of(exchange, routingKey, publish.HasMoreKeys);
+    }
+
+    private Origin DelayedOriginOf(in Publish publish)
+    {
+        Origin origin = OriginOf(publish)!;
+        if (!ReferenceEquals(origin, _lastDelayed.Plain))
+        {
+            _lastDelayed = (origin, origin.Delayed());
+        }
+
+        return _lastDelayed.Delayed.Delayed(new(publish.Id));
     }
 
     /// <summary>Deduplicates: removes from the plan the queues that already know the id of the message.</summary>

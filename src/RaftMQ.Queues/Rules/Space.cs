@@ -79,9 +79,9 @@ internal sealed class Space(EngineState state)
     /// <param name="idBytes">The memory that the target queues need for the deduplication id.</param>
     /// <param name="isDue">Whether the message comes from a delay queue.</param>
     /// <remarks>
-    /// A move to queues that have no message for their consumers may use more of the memory reserve, and a due message may then
-    /// exceed the limit of messages by its copies. This prevents a deadlock: all messages could wait for space in a retry queue
-    /// or in an exchange, while no consumer gets a message and frees space.
+    /// All messages could wait for space in a retry queue or in an exchange, while no consumer gets a message and frees space.
+    /// Two rules prevent this deadlock. Due messages may use twice the limit of messages. And a move to queues that have no
+    /// message for their consumers may use more of the memory reserve.
     /// </remarks>
     public RequestResult CheckMove(List<Queue> queues, in Message message, Origin? origin, long idBytes = 0, bool isDue = false)
     {
@@ -89,7 +89,7 @@ internal sealed class Space(EngineState state)
         bool areIdle = (isDue || queues.Count == 1)
             && queues.TrueForAll(to => to.Messages.Count == to.Messages.DeadLetters + to.Messages.Retried + to.Messages.Parked);
         RequestResult refused = host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : state.Check(host, Resource.Messages, areIdle ? 0 : queues.Count - 1);
+            : state.Check(host, Resource.Messages, queues.Count - 1, factor: isDue ? 2 : 1);
         long freed = Footprint.Message + (message.HasOrigin ? Footprint.OriginReference : 0);
         long bytes = MemoryBytesOf(queues, origin) + idBytes - freed + _plannedMemory.Added;
         return refused.Refusal != Refusal.None ? refused

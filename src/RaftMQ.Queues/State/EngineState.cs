@@ -99,17 +99,18 @@ internal sealed class EngineState
     /// <param name="host">The virtual host. If it is being deleted, any additional amount is refused.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
     /// <param name="amount">The additional amount. 0 or less is never refused, even above a limit.</param>
+    /// <param name="factor">With 2, about twice each limit is allowed.</param>
     /// <returns>A refusal, or the default.</returns>
-    public RequestResult Check(VirtualHostState host, Resource resource, long amount)
+    public RequestResult Check(VirtualHostState host, Resource resource, long amount, int factor = 1)
     {
-        long own = host.Used(resource);
-        long others = VirtualHosts.Used(resource) - own;
+        long own = (host.Used(resource) + amount) / factor;
+        long others = (VirtualHosts.Used(resource) - host.Used(resource)) / factor;
         long limit = Limits[ResourceRow.Of(resource).ClusterLimit];
         return amount <= 0 ? default
             : host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : host.Info.Limits[resource] is { } most && own + amount > most ? Reached(resource, LimitScope.VirtualHost, most)
-            : own + amount + others > limit ? Reached(resource, LimitScope.Cluster, limit)
-            : own + amount > SharedLimit.ShareOf(limit, others) ? Reached(resource, LimitScope.VirtualHostShare, limit)
+            : host.Info.Limits[resource] is { } most && own > most ? Reached(resource, LimitScope.VirtualHost, most)
+            : own + others > limit ? Reached(resource, LimitScope.Cluster, limit)
+            : own > SharedLimit.ShareOf(limit, others) ? Reached(resource, LimitScope.VirtualHostShare, limit)
             : default;
     }
 

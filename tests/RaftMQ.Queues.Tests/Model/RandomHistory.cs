@@ -118,8 +118,12 @@ internal sealed class RandomHistory
         var delayed = new ExchangeSettings(ExchangeType.Fanout) { IsDelayed = true };
         QueueSettings presets = QueueSettings.Default;
         var z = Utf8Text.Of("amq.fanout");
-        QueueSettings expiring =
-            presets with { TimeToLiveMs = 500, DeadLetters = new(z, null), DeadLetterStrategy = DeadLetterStrategy.AtLeastOnce };
+        QueueSettings expiring = presets with
+        {
+            TimeToLiveMs = 1_500,
+            DeadLetters = new(z, null),
+            DeadLetterStrategy = DeadLetterStrategy.AtLeastOnce,
+        };
         Publish repeated = Later(y, 5) with { Id = "i"u8.ToArray() };
         Batch(
             new DeclareExchange(0, x, delayed), new DeclareExchange(0, y, delayed),
@@ -130,6 +134,7 @@ internal sealed class RandomHistory
             repeated, repeated, Later(x, 5_000));
         Batch([.. Enumerable.Repeat<IOperation>(Later(x, 5), 8)]);
         Advance(10);
+        Advance(1_000);
         Limit(new EngineLimits { MaxWorkPerEntry = 300 });
         Advance(1_000);
         Batch(new DeleteQueue(QueueName.Of("a")));

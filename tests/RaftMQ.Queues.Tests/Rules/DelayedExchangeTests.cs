@@ -96,20 +96,21 @@ public sealed class DelayedExchangeTests
     [Fact]
     public void A_virtual_host_that_is_full_of_waiting_messages_still_delivers_them()
     {
-        Subscribe("a");
-        Subscribe("b");
-        _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 5)));
-        Array.ForEach(["1", "2", "3", "4", "5"], body => Publish(body, 100));
+        Subscribe("work");
+        Subscribe("other");
+        Subscribe("latest", QueueSettings.Default with { MaxMessages = 2, Overflow = QueueOverflow.DropOldest });
+        _test.Do(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 20)));
+        Enumerable.Range(0, 20).ToList().ForEach(number => Publish($"{number}", 100));
 
         for (int second = 0; second < 5; second++)
         {
             _test.Wait(1_000);
-            _test.Engine.MessageCount.ShouldBeLessThanOrEqualTo(6);
-            _test.Do(new PurgeQueue(QueueName.Of("a")));
-            _test.Do(new PurgeQueue(QueueName.Of("b")));
+            _test.Engine.MessageCount.ShouldBeLessThanOrEqualTo(41, "due messages may use twice the limit");
+            _test.Do(new PurgeQueue(QueueName.Of("work")));
+            _test.Do(new PurgeQueue(QueueName.Of("other")));
         }
 
-        (_test.Queue("a").Counters.Purged, _test.Queue("b").Counters.Purged, Waiting).ShouldBe((5, 5, 0));
+        (_test.Queue("work").Counters.Purged, BodiesIn("latest"), Waiting).ShouldBe((20, "18 19", 0));
     }
 
     [Fact]

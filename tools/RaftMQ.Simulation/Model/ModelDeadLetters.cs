@@ -271,7 +271,8 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     /// </summary>
     public string? SharedObstacle(ModelQueue from, int copies, DeadLetterOutcome outcome) =>
         !engine.Exchanges.HasVirtualHost(from.Name.VirtualHost) ? "a deleted virtual host"
-        : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1).Refusal != Refusal.None ? NoSpace
+        : engine.Shared.Check(from.Name.VirtualHost, Resource.Messages, copies - 1, factor: from.Name.IsOfExchange ? 2 : 1)
+            .Refusal != Refusal.None ? NoSpace
         : outcome == DeadLetterOutcome.NoSpace && engine.HasMemoryLimit ? NoSpace
         : null;
 

@@ -110,9 +110,7 @@ internal sealed class ModelDelays(ModelEngine engine)
 
         // The model does not know when the engine evicts ids; see ModelKeys.
         bool lacksIds = ofEngine == DeadLetterOutcome.NoSpace && open.Any(to => ModelPublishing.Deduplicates(to, publish));
-        bool areIdle = owed.Length == 0
-            && open.All(to => to.Messages.All(each => each.Holder is Holder.DeadLetter or Holder.Retried or Holder.Parked));
-        if (lacksIds || engine.DeadLetters.SharedObstacle(from, areIdle ? 1 : open.Length, ofEngine) is not null)
+        if (lacksIds || engine.DeadLetters.SharedObstacle(from, open.Length, ofEngine) is not null)
         {
             return DeadLetterOutcome.NoSpace;
         }

@@ -24,10 +24,11 @@ internal sealed class ModelLimits(ModelEngine engine)
         _ => throw new ArgumentOutOfRangeException(nameof(resource), resource, "the model does not count it here"),
     };
 
-    public RequestResult Check(uint virtualHost, Resource resource, long amount) =>
-        Check(virtualHost, resource, amount, Uses(resource));
+    public RequestResult Check(uint virtualHost, Resource resource, long amount, int factor = 1) =>
+        Check(virtualHost, resource, amount, Uses(resource), factor);
 
-    public RequestResult Check(uint virtualHost, Resource resource, long amount, IEnumerable<(uint Host, long Amount)> uses)
+    public RequestResult Check(
+        uint virtualHost, Resource resource, long amount, IEnumerable<(uint Host, long Amount)> uses, int factor = 1)
     {
         if (amount <= 0)
         {
@@ -40,6 +41,7 @@ internal sealed class ModelLimits(ModelEngine engine)
             (own, others) = host == virtualHost ? (own + used, others) : (own, others + used);
         }
 
+        (own, others) = (own / factor, others / factor);
         long? ownLimit = engine.Exchanges.VirtualHosts.Find(host => host.Id == virtualHost).Limits[resource];
         long limit = engine.Limits[ResourceRow.Of(resource).ClusterLimit];
         return !engine.Exchanges.HasVirtualHost(virtualHost) ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }

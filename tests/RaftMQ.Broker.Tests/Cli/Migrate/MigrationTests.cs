@@ -253,6 +253,12 @@ public sealed class MigrationTests : IAsyncLifetime
 
         (left.Messages, left.Kind).ShouldBe((1, "delayed"));
         left.Why.ShouldContain("they wait in the exchange 'later'");
+
+        await _source.SendAsync("DELETE", "api/exchanges/%2F/later");
+        _source.Cluster.Clock.Advance(TimeSpan.FromSeconds(2));
+        await Eventually.TrueAsync(
+            async () => (await RunAsync()).Warnings.Any(text => text.Contains("later is a deleted", StringComparison.Ordinal)),
+            () => "no warning");
         ((bool?)(await _target.GetAsync("v1/exchanges/later"))?["delayed"]).ShouldBe(true);
     }
 

@@ -16,7 +16,8 @@ public sealed class ReadOnlyRequestTests
         service.Node.Backup = ["piece"u8.ToArray()];
         await service.Put("/v1/queues/jobs");
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
-        await service.Put("/v1/exchanges/news", """{"type":"fanout"}""");
+        await service.Put("/v1/exchanges/news", """{"type":"fanout","delayed":true}""");
+        await service.Post("/v1/exchanges/news/messages", """{"body":"m","delayMs":3600000}""");
         await service.Put("/v1/policies/limits", """{"pattern":".","settings":{"maxMessages":9}}""");
         await service.Put("/v1/users/shop");
         await service.Put("/v1/queues/events", """{"stream":true}""");
@@ -25,7 +26,8 @@ public sealed class ReadOnlyRequestTests
 
         Reply reply = await service.Get(
             path.Replace("{queue}/offsets", "events/offsets", StringComparison.Ordinal)
-                .Replace("{handle}", "1.0.1", StringComparison.Ordinal)
+                .Replace("{handle}", path.Contains("{exchange}", StringComparison.Ordinal) ? "2.0.1" : "1.0.1",
+                    StringComparison.Ordinal)
                 .Replace("{reader}", "audit", StringComparison.Ordinal)
                 .Replace("{queue}", "jobs", StringComparison.Ordinal)
                 .Replace("{exchange}", "news", StringComparison.Ordinal)

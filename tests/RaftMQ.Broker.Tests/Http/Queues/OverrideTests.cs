@@ -152,6 +152,20 @@ public sealed class OverrideTests
         (await service.Get("/v1/queues/log?diagnose=true")).Body.ShouldContain("the delay, priority or time to live");
     }
 
+    [Fact]
+    public async Task Looking_with_the_management_API_neither_delays_nor_parks_a_message()
+    {
+        await using Service service = await StartAsync();
+        await service.Put(Jobs, """{"maxFailures":2}""");
+        await PublishAsync(service, "m");
+
+        for (int i = 0; i < 3; i++)
+        {
+            (await service.Post(Declared + "/get", """{"count":1,"ackmode":"ack_requeue_true","encoding":"auto"}"""))
+                .Json.GetArrayLength().ShouldBe(1);
+        }
+    }
+
     private static async Task<Service> StartAsync(QueueType type = QueueType.Classic)
     {
         Service service = await Service.StartAsync(new EngineLimits(), access: new AccessOptions { DefaultQueueType = type });

@@ -1,11 +1,11 @@
 import { deletePolicy, linesOf, setPolicy } from '../actions/policies.js';
 import { ActionButton } from '../components/action.js';
 import { Card, Heading, Loaded } from '../components/parts.js';
-import { Table } from '../components/table.js';
+import { PAGE_SIZE, Search, Table, useListParameters } from '../components/table.js';
 import { path } from '../lib/api.js';
 import { html } from '../lib/preact.js';
 import { useResource } from '../lib/resource.js';
-import { route } from '../lib/route.js';
+import { queryOf, route } from '../lib/route.js';
 
 const nameOf = ({ name }) => name;
 
@@ -17,22 +17,27 @@ const COLUMNS = [
 ];
 
 export const PoliciesPage = () => html`
-    <${Heading} title="Policies" />
+    <${Heading} title="Policies"><${Search} label="Search names" /><//>
     <${Policies} title="For queues and exchanges" add="Add policy" kind="policies"
         hint="A policy changes the settings of all queues whose names match. At most one applies to a queue." />
     <${Policies} title="Operator policies" add="Add operator policy" kind="operator-policies"
         hint="Limits that neither a client, nor another policy, nor an override can raise." />`;
 
 function Policies({ title, hint, add, kind }) {
-    const resource = useResource(path`/api/${kind}/${route.value.vhost}`);
+    const { search } = useListParameters();
+    const query = queryOf({ page: 1, page_size: PAGE_SIZE, name: search });
+    const resource = useResource(path`/api/${kind}/${route.value.vhost}` + query);
+    const more = resource.data?.page_count > 1 ? ` These are the first ${PAGE_SIZE}. Search to find the others.` : '';
     const buttons = each => html`
         <${ActionButton} kind="quiet" of=${each.name} action=${() => setPolicy(kind, each)}>Change<//>
         <${ActionButton} kind="quiet risky" of=${each.name} action=${() => deletePolicy(kind, each.name)}>Delete<//>`;
     return html`
-        <${Card} title=${title} hint=${hint} buttons=${html`<${ActionButton} action=${() => setPolicy(kind)}>${add}<//>`}>
+        <${Card} title=${title} hint=${hint + more}
+            buttons=${html`<${ActionButton} action=${() => setPolicy(kind)}>${add}<//>`}>
             <${Loaded} resource=${resource}>
-                ${rows => html`
-                    <${Table} rows=${rows} rowKey=${nameOf} columns=${COLUMNS} buttons=${buttons} empty="None yet." />`}
+                ${({ items }) => html`
+                    <${Table} rows=${items} rowKey=${nameOf} columns=${COLUMNS} buttons=${buttons}
+                        empty=${search ? `No name has "${search}".` : 'None yet.'} />`}
             <//>
         <//>`;
 }
