@@ -18,14 +18,14 @@ public static class DeliveryHeaders
 
     /// <summary>Whether the result of <see cref="Of"/> may differ from the published headers. Decodes no header.</summary>
     public static bool MayChange(in Delivery delivery) =>
-        delivery.IsOfStream || delivery.Message.Failures > 0 || AcquiredCountOf(delivery) > 0
+        delivery.IsOfStream || FailuresOf(delivery) > 0 || AcquiredCountOf(delivery) > 0
         || delivery.Origin is { Deaths.Count: > 0 } or { HasMoreKeys: true } or { WasDelayed: true };
 
     /// <summary>The headers for a consumer. Headers that the broker adds replace published headers of the same name.</summary>
     /// <param name="published">The properties of the message. The caller removes the expiration of a dead letter.</param>
     public static FieldTable Of(MessageProperties published, in Delivery delivery)
     {
-        (Origin? origin, int failures) = (delivery.Origin, delivery.Message.Failures);
+        (Origin? origin, int failures) = (delivery.Origin, FailuresOf(delivery));
         FieldTable own = published.Headers ?? default;
         long deliveries = failures > 0 ? failures : origin?.EarlierDeliveries ?? 0;
         List<KeyValuePair<string, object?>> added = deliveries > 0 ? [new("x-delivery-count", deliveries)] : [];
@@ -59,6 +59,8 @@ public static class DeliveryHeaders
         // types.
         return new FieldTable((byte[])[.. valid.Encoded.Span, .. own.InvalidTail.Span]);
     }
+
+    private static int FailuresOf(in Delivery delivery) => delivery.HidesFailures ? 0 : delivery.Message.Failures;
 
     /// <summary>The earlier deliveries from a quorum queue, whether they failed or not, as in RabbitMQ 4.3.</summary>
     private static long AcquiredCountOf(in Delivery delivery) =>

@@ -113,10 +113,13 @@ public sealed record QueueSettings
             ? SettingTable.Of(setting).Range : ValueRange.Empty;
 
     /// <summary>
-    /// Whether a return counts as a failure. As in RabbitMQ, a classic queue counts nothing, unless a setting needs the count.
+    /// Whether deliveries lack the header <c>x-delivery-count</c>. As in RabbitMQ, they do in a classic queue, unless a setting
+    /// acts on the failures.
     /// </summary>
-    internal bool Counts(ReturnCause cause) => (Type == QueueType.Quorum || MaxFailures > 0 || RetryDelayMs > 0)
-        && (cause != ReturnCause.Nacked || CountedFailures == FailureCounting.AllReturns);
+    public bool HidesFailures => this is { Type: QueueType.Classic, MaxFailures: 0, RetryDelayMs: 0 };
+
+    /// <summary>Whether a return counts as a failure.</summary>
+    internal bool Counts(ReturnCause cause) => cause != ReturnCause.Nacked || CountedFailures == FailureCounting.AllReturns;
 
     /// <summary>Whether a return waits for the retry delay.</summary>
     internal bool Delays(ReturnCause cause) => (DelayedReturns, cause)

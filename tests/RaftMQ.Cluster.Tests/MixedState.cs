@@ -19,7 +19,7 @@ internal static class MixedState
     public static async Task<string> CreateAsync(NodeClient node)
     {
         (await node.SendAsync(HttpMethod.Put, "/v1/vhosts/mixed", null, null)).IsDone.ShouldBeTrue();
-        await SendAsync(node, HttpMethod.Put, "policies/p?", new { pattern = "j*", settings = new { deadLetterQueue = "dead" } });
+        await SendAsync(node, HttpMethod.Put, "policies/p?", new { pattern = "^j", settings = new { deadLetterQueue = "dead" } });
         await SendAsync(node, HttpMethod.Put, "queues/jobs?");
         await SendAsync(node, HttpMethod.Put, "queues/dead?");
         await SendAsync(node, HttpMethod.Put, "exchanges/x?", new { type = "fanout" });

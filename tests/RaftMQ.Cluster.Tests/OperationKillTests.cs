@@ -119,8 +119,8 @@ public sealed class OperationKillTests
         string host = $"?vhost={own}";
         await requests.PutAsync($"vhosts/{own}");
         await requests.PutAsync($"queues/q{host}");
-        await requests.PutAsync($"policies/p{host}", new { pattern = "*", settings = new { maxMessages = 10 } });
-        await requests.PutAsync($"policies/p{host}", new { pattern = "*", settings = new { maxMessages = 1 } });
+        await requests.PutAsync($"policies/p{host}", new { pattern = "^q$", settings = new { maxMessages = 10 } });
+        await requests.PutAsync($"policies/p{host}", new { pattern = "^q$", settings = new { maxMessages = 1 } });
         (await requests.SendAsync(HttpMethod.Get, $"queues/q{host}", null)).GetProperty("policy").GetString().ShouldBe("p");
         await requests.PutAsync($"exchanges/x{host}", new { type = "direct" });
         JsonElement binding = await requests.PostAsync($"exchanges/x/bindings{host}", new { queue = "q", routingKey = "k" });

@@ -147,6 +147,7 @@ public sealed partial class BrokerSession
             {
                 Origin = engine.OriginOf(queue, stored),
                 QueueType = info.Settings.Type,
+                HidesFailures = info.Settings.HidesFailures,
             });
         }
     }

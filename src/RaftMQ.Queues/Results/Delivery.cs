@@ -18,6 +18,9 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
     /// <summary>The type of the queue.</summary>
     public QueueType QueueType { get; init; }
 
+    /// <inheritdoc cref="QueueSettings.HidesFailures"/>
+    public bool HidesFailures { get; init; }
+
     /// <summary>Whether the message was read from a stream. Then it has no holder, and only one node knows of it.</summary>
     public bool IsOfStream => QueueType == QueueType.Stream;
 

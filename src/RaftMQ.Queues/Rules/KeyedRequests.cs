@@ -160,6 +160,7 @@ internal sealed class KeyedRequests(EngineState state, RequestScope scope)
             {
                 Origin = queue.Messages.OriginOf(stored.Position, stored.Message),
                 QueueType = queue.Settings.Type,
+                HidesFailures = queue.Settings.HidesFailures,
             });
         }
 

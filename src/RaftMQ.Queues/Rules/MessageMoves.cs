@@ -89,6 +89,7 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         {
             Origin = queue.Messages.OriginOf(stored.Position, message),
             QueueType = queue.Settings.Type,
+            HidesFailures = queue.Settings.HidesFailures,
         });
         return true;
     }

@@ -11,7 +11,8 @@ public sealed class EffectiveSettingsTests
     public void Each_setting_has_its_row_and_each_row_its_own_property()
     {
         SettingTable.Rows.Select(row => row.Setting).ShouldBe(Enum.GetValues<QueueSetting>().Skip(1));
-        SettingTable.Rows.Select(row => $"{row.Setting}").Concat(["Type", "IsStream", "LimitsApplyToParked", "Item", "Default"])
+        SettingTable.Rows.Select(row => $"{row.Setting}")
+            .Concat(["Type", "IsStream", "HidesFailures", "LimitsApplyToParked", "Item", "Default"])
             .ShouldBe(typeof(QueueSettings).GetProperties().Select(property => property.Name), ignoreOrder: true);
         SettingTable.Keys.Select(each => each.Key.Name).ShouldBeUnique();
     }

@@ -87,7 +87,7 @@ internal sealed partial class ModelQueue
     /// <param name="how">Release, Fail, Nack, or Close for the end of a consumer.</param>
     private void Return(ModelMessage message, bool closesReceipt, SettleOutcome how, long? delayMs = null)
     {
-        bool fails = how != SettleOutcome.Release && Settings is not { Type: QueueType.Classic, MaxFailures: 0, RetryDelayMs: 0 }
+        bool fails = how != SettleOutcome.Release
             && !(how == SettleOutcome.Nack && Settings.CountedFailures == FailureCounting.AllButNacks);
         SettleOutcome[] delayed = Settings.DelayedReturns switch
         {
