@@ -50,8 +50,8 @@ public sealed partial class RaftCore
     /// <summary>
     /// Whether this incarnation was a voter and knows that its removal is committed. There are two cases:
     /// (1) This log has a committed configuration without this server, and no later configuration adds the server again.
-    /// (2) Another server has reported a committed configuration without this server, at least as new as the latest configuration
-    /// in this log. To find the newer configuration, terms are compared before indexes, because a later leader may have
+    /// (2) Another server has reported a committed configuration without this server, and no newer configuration in this log
+    /// has the server. To find the newer configuration, terms are compared before indexes, because a later leader may have
     /// overwritten an entry with a high index.
     /// </summary>
     public bool KnowsItWasRemoved
@@ -66,8 +66,13 @@ public sealed partial class RaftCore
             var latest = new LogPosition(_memberships[^1].Index, _memberships[^1].Term);
             return Membership!.Find(_options.Self.Node) is { } named
                 ? named.Server == _options.Self && !latest.IsAtLeastAsUpToDateAs(_reportedRemoval)
-                : WasEverVoter && (_reportedRemoval.IsAtLeastAsUpToDateAs(latest)
+                : WasEverVoter && (_memberships.TrueForAll(IsReplacedOrWithoutSelf)
                     || MembershipsThatMayBeInForce.All(membership => membership.Find(_options.Self.Node) is null));
+
+            // A leader that removes itself may append a further configuration that the cluster never commits.
+            bool IsReplacedOrWithoutSelf((LogIndex Index, Term Term, Membership Membership) each) =>
+                _reportedRemoval.IsAtLeastAsUpToDateAs(new LogPosition(each.Index, each.Term))
+                || each.Membership.Find(_options.Self.Node) is null;
         }
     }
 
