@@ -165,7 +165,7 @@ internal sealed class Replay
 
     private void RecordState(ulong index)
     {
-        string[] names = [.. Model.Queues.Select(queue => queue.Name.ToString())];
+        string[] names = [.. Model.Queues.Where(queue => !queue.Name.IsOfExchange).Select(queue => queue.Name.ToString())];
         if (!names.SequenceEqual(_names[^1].Names))
         {
             _names.Add((index, names));

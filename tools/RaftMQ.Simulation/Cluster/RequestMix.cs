@@ -156,16 +156,18 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
         bool parksAgain = queue is { Parked: > 0, Settings: { TimeToLiveMs: not null, DeadLetters: not null } };
 
         // A redrive leaves a message parked if the queue would drop the message.
-        bool staysParked = queue is { Parked: > 0, Settings: { Overflow: not QueueOverflow.Reject, MaxMessages: 0 } };
+        bool staysParked = queue is { Parked: > 0, Settings.Overflow: not QueueOverflow.Reject }
+            && queue.Settings is { MaxMessages: 0 } or { MaxBytes: not null };
         return ofConsumers.Length > 0 ? ClientSettles.Settle(random, SettleOutcome.Accept, queue.Id, ofConsumers)
             : queue.IsPaused ? ClientRequest.Of(new PauseQueue(queue.Name, IsPaused: false))
             : queue.Settings.SingleActiveConsumer ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.SingleActiveConsumer, 0)))
             : queue.Settings.DeadLetterStrategy != DeadLetterStrategy.Park && (HasDeadLetters(queue) || queue.Parked > 0)
                 ? ClientRequest.Of(new DeleteQueue(queue.Name))
-            : HasDeadLetters(queue) || queue.Settings.IsStream ? ClientRequest.Of(new PurgeQueue(queue.Name))
+            : queue.Settings.IsStream ? ClientRequest.Of(new PurgeQueue(queue.Name))
             : queue.Ready + queue.Isolated > 0 ? new ClientRequest(Pop(queue.Name))
-            : parksAgain ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
+            : parksAgain || (HasDeadLetters(queue) && queue.Settings.DeadLetters is not null)
+                ? ClientRequest.Of(new ChangeQueue(queue.Name, new SettingChanges().SetDeadLetters(null)))
             : queue is { Parked: > 0, Settings.MaxMessages: 0 } ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)))
             : staysParked ? ClientRequest.Of(
@@ -217,13 +219,12 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
     };
 
     /// <summary>
-    /// Returns a request that deletes an overdue message of a delayed exchange; null if there is none. The target of such a
-    /// message may never have space.
+    /// Returns a request that deletes an exchange with overdue messages; null if there is none. The targets of these messages may
+    /// never have space.
     /// </summary>
-    private ClientRequest? DeleteOverdue() => Reference?.State.Queues.InOrder.Where(queue => queue.IsDelayQueue)
-        .SelectMany(queue => queue.Messages.HeldBy(Holder.Retried).Concat(queue.Messages.HeldBy(Holder.Parked)).Select(stored =>
-            (ClientRequest?)ClientRequest.Of(
-                new ChangeMessage(queue.Name, new(queue.Id, stored.Position), MessageAction.Delete))))
+    private ClientRequest? DeleteOverdue() => Reference?.CountsOfExchanges().Where(each => each.Overdue > 0)
+        .Select(each => (ClientRequest?)ClientRequest.Of(
+            new DeleteExchange(each.Name.VirtualHost, new(each.Name.Utf8)) { DeletesMessages = true }))
         .FirstOrDefault();
 
     /// <summary>Returns what an operator does in the console: pause or resume a queue, or change one of its messages.</summary>
