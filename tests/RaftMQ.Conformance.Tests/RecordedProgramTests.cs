@@ -7,15 +7,16 @@ namespace RaftMQ.Conformance.Tests;
 /// <summary>RaftMQ shows a client what RabbitMQ 4.2.5 did. docs/internals/conformance.md says how to record them.</summary>
 public sealed class RecordedProgramTests
 {
-    /// <summary>Three nodes take twice the time, so they run fewer programs.</summary>
+    /// <summary>Three nodes take twice the time, so they run fewer programs. Delays add to the allowed differences.</summary>
     [CiTheory]
     [InlineData("recorded.txt.br", 1, 300)]
     [InlineData("recorded.txt.br", 3, 150)]
     [InlineData("streams.txt.br", 1, 60)]
-    [InlineData("delays.txt.br", 1, 60)]
+    [InlineData("delays.txt.br", 1, 60, 4)]
     [InlineData("stream-cases.txt", 3, 9)]
     [InlineData("quorum-counts.txt", 1, 6)]
-    public async Task No_program_shows_a_difference_that_is_not_allowed(string file, int nodes, int programs)
+    public async Task No_program_shows_a_difference_that_is_not_allowed(
+        string file, int nodes, int programs, int cutShortOneIn = 6)
     {
         List<Recording> recorded = Recording.Load(Path.Combine(AppContext.BaseDirectory, file));
         await using LocalCluster cluster = await LocalCluster.StartAsync(nodes);
@@ -31,6 +32,6 @@ public sealed class RecordedProgramTests
         await referee.PrintDifferencesAsync(report, examples: 1, shrink: false, withEvents: true);
         referee.Differences.Count.ShouldBe(0, $"{report}{cluster.Log}");
         referee.Compared.ShouldBe(programs);
-        referee.CutShort.ShouldBeLessThan(programs / 6, "allowed differences must not hide the others");
+        referee.CutShort.ShouldBeLessThan(programs / cutShortOneIn, "allowed differences must not hide the others");
     }
 }

@@ -46,7 +46,8 @@ public sealed class ActionTests(Chromium chromium, SharedCluster shared)
 
         string ofForm = await tab.Page.EvaluateAsync<string>("""
             import(document.querySelector('link[href$="queue-settings.js"]').href)
-                .then(({ SETTINGS }) => JSON.stringify(Object.fromEntries(SETTINGS.map(({ id, usual }) => [id, usual]))))
+                .then(({ settingsOf }) => settingsOf('classic').map(({ id, usual }) => [id, usual]))
+                .then(entries => JSON.stringify(Object.fromEntries(entries)))
             """);
         await tab.BeginAsync("Create queue", ("Name", "a/b"));
         await tab.SubmitAsync();

@@ -185,6 +185,35 @@ public sealed class AllowedDifferenceTests
           1 basic.return
         """).ShouldBe(row);
 
+    [Theory]
+    [InlineData("4 queue.delete queue=q", "lost messages")]
+    [InlineData("4 queue.purge queue=q", null)]
+    public void A_requeue_may_have_no_effect_only_after_the_deletion_of_its_queue(string between, string? row) => RowOf(
+        $"""
+        4 queue.declare queue=q
+        1 basic.get queue=q
+          1 basic.get-ok body=m1
+        {between}
+        4 queue.declare queue=q
+        1 basic.consume queue=q consumer-tag=c
+        1 basic.nack requeue
+          1 basic.deliver body=m2 consumer-tag=c redelivered
+        """).ShouldBe(row);
+
+    [Theory]
+    [InlineData("2 basic.consume queue=q consumer-tag=b", "messages that move at the same time")]
+    [InlineData("2 basic.qos", null)]
+    public void A_delivery_count_may_be_lower_only_if_two_consumers_have_ended_together(string second, string? row) => RowOf(
+        $$"""
+        4 queue.declare queue=q arguments={{{Quorum}}}
+        1 basic.consume queue=q consumer-tag=a
+        {{second}}
+        2 socket.kill
+        4 basic.get queue=q
+          4 basic.get-ok body=m1 redelivered headers={x-delivery-count=2}
+        """,
+        "4 basic.get-ok body=m1 redelivered headers={x-delivery-count=1}").ShouldBe(row);
+
     private static IEnumerable<string> RowsBelow(string heading) =>
         File.ReadLines(Path.Combine(AppContext.BaseDirectory, "amqp.md"))
             .SkipWhile(line => line != heading).Skip(1).TakeWhile(line => !line.StartsWith('#'))

@@ -27,7 +27,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
             SettlesCommitTogether),
         new("messages that move at the same time", "stronger: they move atomically",
             OrdersArrivals, ChoosesAnotherConsumer, ReturnsTogether, DeliversHeadBeforeDropping, SendsNothingToClosingChannel,
-            CascadesInOneStep, DeadLettersKeepTheirPlaces, RejectsInDeliveryOrder),
+            CascadesInOneStep, DeadLettersKeepTheirPlaces, RejectsInDeliveryOrder, ReturnsPastClosingConsumer),
         new("waits", "stronger: they end sooner",
             RetriesDeadLetterSooner, RetriesWithoutCopies, ExpiresNewHeadSooner, ResumesActiveConsumerSooner),
         new("`x-delivery-count` of a dead letter", "an exception: a message has no room for it", CountsNoClosedChannels)
@@ -36,7 +36,7 @@ internal sealed record AllowedDifference(string Name, string Reason, params Func
         },
         new("`basic.qos`", "an exception: the engine knows only the prefetch of each consumer", ReservesForEachConsumer),
         new("what RaftMQ refuses", "refused loudly", RefusesType, RefusesPattern, RefusesLargeWeight, RefusesHashHeader),
-        new("durability", "stronger: nothing is lost"),
+        new("lost messages", "stronger: nothing is lost", IgnoresTagOfDeletedQueue),
         new("a full broker", "stronger: consumers can free space"),
         new("permissions", "only allows more"),
         new("properties and headers that are not valid", "invisible to a correct program"),

@@ -300,6 +300,23 @@ internal static class Causes
         count > 0 && history.IsQuorum(queue) && history.Has(queue, "delivery-limit")
         && count <= history.Deliveries.Count(each => each.Queue == queue);
 
+    /// <summary>
+    /// Recognises that only RabbitMQ has given a returned message to another consumer of the same closing connection. That counts
+    /// one more delivery in a quorum queue.
+    /// </summary>
+    public static bool ReturnsPastClosingConsumer(Difference difference, History history) =>
+        difference.Missing.Count > 0 && difference.Missing.Count == difference.Extra.Count
+        && difference.Missing.Zip(difference.Extra).All(pair => WithoutReturns(pair.First) == WithoutReturns(pair.Second)
+            && pair.Second.Headers.Integer("x-delivery-count") is > 0 and var count
+            && pair.First.Headers.Integer("x-delivery-count") == count + 1
+            && history.HasClosedConnectionAfterTwoConsumers((history.SubscriptionOf(pair.First) ?? difference.Step).Queue));
+
+    /// <summary>Recognises that RabbitMQ applies the tag of a deleted classic queue to a new queue with the same name.</summary>
+    public static bool IgnoresTagOfDeletedQueue(Difference difference, History history) =>
+        difference.Step.Fields.Flag("requeue") && difference is { Missing: [{ Name: "basic.deliver" } theirs], Extra: [] }
+        && history.SubscriptionOf(theirs)?.Queue is { } queue && !history.IsQuorum(queue)
+        && history.HasDeliveredBeforeDeletion(queue, difference.Step.Channel);
+
     private static Method WithoutReturns(Method seen) =>
         seen.With(seen.Fields.Without("redelivered").With("headers", seen.Headers.Without("x-delivery-count")));
 

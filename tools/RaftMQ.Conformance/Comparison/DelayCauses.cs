@@ -10,13 +10,12 @@ internal static class DelayCauses
 
     /// <summary>Recognises that the plugin returns a message that it holds.</summary>
     public static bool ReturnsNothing(Difference difference, History history) =>
-        HasDelayedExchange(difference.Recording)
-        && difference.Step.Headers.GetValueOrDefault("x-delay") is (long and > 0) or TypedInteger or double or string
+        HasDelayedExchange(difference.Recording) && HasDelay(difference.Step)
         && difference.Extra.Count == 0 && difference.Missing.All(seen => seen.Name == "basic.return");
 
     /// <summary>Recognises the additional copy that the plugin gives to the alternate exchange when it begins to hold.</summary>
     public static bool AlternatesWhenDue(Difference difference, History history) =>
-        HasDelays(difference) && history.HasDelayedExchangeWithAlternate && difference.IsOnlyInMessages
+        HasDelays(difference) && history.HasDelayedExchangeWithAlternate && IsOnlyInMessages(difference)
         && (difference.Surplus < 0 || (difference.Surplus == 0 && history.Queues.Any(history.GivesUpMessages))
             || difference.Missing.Any(seen => seen.IsDelivery && IsUndelayed(seen)));
 
@@ -25,7 +24,7 @@ internal static class DelayCauses
     {
         string[] refusing = [.. history.Queues.Where(queue => history.Rejects(queue) && history.HasLimit(queue))];
         bool mayPassOn = refusing.Any(queue => history.Has(queue, "dead-letter-exchange"));
-        return HasDelays(difference) && refusing.Length > 0 && difference.IsOnlyInMessages
+        return HasDelays(difference) && refusing.Length > 0 && IsOnlyInMessages(difference)
             && difference.OtherCounts.All(count => count.Surplus > 0 && (mayPassOn || refusing.Contains(count.Queue)))
             && (difference.Surplus > 0 || difference.Extra.Any(seen => seen.IsDelivery && !IsUndelayed(seen)));
     }
@@ -51,6 +50,14 @@ internal static class DelayCauses
 
     private static bool HasDelays(Difference difference) => HasDelayedExchange(difference.Recording)
         && difference.Recording.Steps.Any(step => step.Headers.ContainsKey("x-delay"));
+
+    private static bool HasDelay(Method step) =>
+        step.Headers.GetValueOrDefault("x-delay") is (long and > 0) or TypedInteger or double or string;
+
+    /// <summary>Whether only deliveries and counts differ, apart from the return of <see cref="ReturnsNothing"/>.</summary>
+    private static bool IsOnlyInMessages(Difference difference) => difference.Missing
+        .Where(seen => seen.Name != "basic.return" || !HasDelay(difference.Step)).Concat(difference.Extra)
+        .All(seen => seen.IsDelivery || seen.Name == Method.QueueState);
 
     private static bool IsUndelayed(Method delivery) =>
         delivery.Headers.GetValueOrDefault("x-delay") is not (long and < 0);

@@ -143,6 +143,17 @@ internal sealed class History(Recording recording)
     public bool MayHaveAnotherHead(string queue) =>
         IsQuorum(queue) && Deliveries.Count(each => each.Queue == queue) > (Has(queue, "delivery-limit", -1L) ? 0 : 1);
 
+    public bool HasClosedConnectionAfterTwoConsumers(string queue) => _accepted
+        .Take(_accepted.FindLastIndex(step => step.Name is "socket.kill" or "connection.close"))
+        .Count(step => step.Name == "basic.consume" && step.Queue == queue) > 1;
+
+    /// <summary>Whether a channel got a message from a queue that was deleted later.</summary>
+    public bool HasDeliveredBeforeDeletion(string queue, int channel) => recording.Steps.Index()
+        .Where(each => each.Item.Name == "queue.delete" && each.Item.Queue == queue)
+        .SelectMany(deletion => recording.Steps.Index().Take(deletion.Index))
+        .Any(each => recording.Observations[each.Index]
+            .Any(seen => seen.IsDelivery && seen.Channel == channel && (SubscriptionOf(seen) ?? each.Item).Queue == queue));
+
     /// <summary>The number of consumers and <c>basic.get</c> calls that a channel has had.</summary>
     public int SourcesOf(int channel) =>
         _accepted.Count(step => step.Channel == channel && step.Name is "basic.consume" or "basic.get");

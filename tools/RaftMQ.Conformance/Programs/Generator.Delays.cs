@@ -7,7 +7,8 @@ internal sealed partial class Generator
     private const string DelayedType = "x-delayed-message";
 
     /// <inheritdoc cref="Generate"/>
-    public static Recording GenerateWithDelays(int seed) => new($"{seed}", new Generator(seed).BuildWithDelays(), []);
+    public static Recording GenerateWithDelays(int seed) =>
+        new($"{seed}", WithoutQuorumPriorities(new Generator(seed).BuildWithDelays()), []);
 
     /// <summary>With the plugin on RabbitMQ 4.2.5, the bindings of a delayed topic exchange match no message.</summary>
     private static string RoutingOf(Method declaration) => declaration.Fields.Text("type").Replace("topic", "fanout");
