@@ -35,14 +35,16 @@ def in_any_connection(work):
 
 
 published = 0
+has_killed = False
 
 
 def publish(channel):
-    global published
+    global published, has_killed
     channel.confirm_delivery()
     channel.queue_declare("with-pika", durable=True)
     while published < COUNT:
-        if published == COUNT // 2:
+        if published == COUNT // 2 and not has_killed:
+            has_killed = True
             kill_leader()
         channel.basic_publish("", "with-pika", str(published).encode(), mandatory=True)
         published += 1
