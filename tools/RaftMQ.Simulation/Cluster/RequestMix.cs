@@ -172,7 +172,7 @@ internal sealed class RequestMix(SimulatedCluster cluster, Plan plan)
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.MaxMessages, null)))
             : staysParked ? ClientRequest.Of(
                 new ChangeQueue(queue.Name, new SettingChanges().Set(QueueSetting.Overflow, (long)QueueOverflow.Reject)))
-            : queue.Parked > 0 ? ClientRequest.Of(new RedriveQueue(queue.Name))
+            : queue is { Parked: > 0, Blocked: 0 } ? ClientRequest.Of(new RedriveQueue(queue.Name))
             : null;
     }
 
