@@ -15,7 +15,9 @@ public sealed class QueueCommandTests
             file, Enumerable.Range(1, 2_500).Select(i => $"m{i}"), TestContext.Current.CancellationToken);
 
         (await RunAsync(node, "queue", "create", "jobs", "--max-failures", "3")).ShouldBe((0, "created\n"));
-        (await RunAsync(node, "queue", "explain", "jobs")).ShouldBe((0, "the queue is empty: no message has reached it yet\n"));
+        (await RunAsync(node, "queue", "explain", "jobs")).ShouldBe((
+            0, "the queue is empty: no message has reached it yet\n"
+                + "these overrides apply (remove them with raftmq queue unset jobs): max-failures 3\n"));
         (await RunAsync(node, "bind", "amq.topic", "jobs", "--routing-key", "job.nwe")).Code.ShouldBe(0);
         (await RunAsync(node, "queue", "explain", "jobs")).Output.ShouldContain("bound to amq.topic with \"job.nwe\"; compare");
         (await RunAsync(node, "publish", "jobs", "--lines", "--file", file)).ShouldBe((0, "published 2,500 messages\n"));

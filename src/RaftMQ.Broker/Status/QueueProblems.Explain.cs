@@ -175,7 +175,7 @@ public static partial class QueueProblems
         from layer in ((string Origin, string Who)[])
         [
             ("policy", $"the policy {info.Policy} sets"),
-            ("override", $"overrides, which raftmq queue unset {queue} removes, set"),
+            ("override", $"these overrides apply (remove them with raftmq queue unset {queue})"),
             ("operator-policy", $"the operator policy {info.OperatorPolicy} sets"),
         ]
         let values = (info.Diagnosis?.Origins ?? new Dictionary<string, string>()).Where(each => each.Value == layer.Origin)

@@ -116,6 +116,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     public async Task CloseAsync()
     {
         await (_source?.CloseAsync() ?? Task.CompletedTask);
+        MaybeTwice += _source?.TakeMaybeTwice() ?? 0;
         _source = null;
     }
 
@@ -200,7 +201,8 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                 return;
             }
 
-            (_source, _whyKept) = (null, null);
+            await CloseAsync();
+            _whyKept = null;
         }
 
         if (await CountAsync() is not { } counts || _failure is not null || (Ready == 0 && _source?.HasWaiting != true))
@@ -214,7 +216,6 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             return;
         }
 
-        long movedBefore = Moved;
         await using var target =
             new TargetQueue(await context.Target.OpenChannelAsync(targetHost, hasConfirms: true), queue.Name);
         try
@@ -232,10 +233,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
         finally
         {
-            // A lost source may also have missed the last acknowledgements.
-            MaybeTwice += _source is { IsOpen: false }
-                ? Math.Min(Moved - movedBefore + target.InFlight, SourceQueue.WindowMessages)
-                : target.InFlight;
+            MaybeTwice += _source is { IsOpen: false } ? _source.TakeMaybeTwice(target.InFlight) : target.InFlight;
             UsesExchange |= target.UsesExchange;
             foreach (TakenMessage message in target.Unconfirmed)
             {

@@ -35,6 +35,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
     private Subscription? _subscription;
     private int _largestBytes = 1;
 
+    /// <summary>AMQP does not confirm an acknowledgement. Only a clean close of the channel proves its arrival.</summary>
+    private long _unprovenAcks;
+
     public bool IsOpen => channel.IsOpen;
 
     /// <summary>Whether messages are still with the consumer, or may be on their way to it.</summary>
@@ -94,7 +97,16 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public Task AcknowledgeAsync(TakenMessage message) => _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+    public Task AcknowledgeAsync(TakenMessage message)
+    {
+        _unprovenAcks++;
+        return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+    }
+
+    /// <summary>After the end of the channel: how many moved messages the source may deliver again. Counts each once.</summary>
+    /// <param name="inFlight">The messages that were sent to the target, and are not acknowledged.</param>
+    public long TakeMaybeTwice(int inFlight = 0) =>
+        Math.Min(Interlocked.Exchange(ref _unprovenAcks, 0) + inFlight, WindowMessages);
 
     /// <summary>Closes the channel. The source takes the unacknowledged messages back.</summary>
     public async Task CloseAsync()
@@ -106,6 +118,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
                 // This request goes through the queue, after the acknowledgements that a quorum queue's channel may still hold.
                 await channel.QueueDeclarePassiveAsync(name);
                 await channel.CloseAsync();
+                _unprovenAcks = 0;
             }
         }
         catch (Exception failure) when (RemoteBroker.IsRemote(failure))

@@ -70,7 +70,7 @@ public sealed class StreamCommandTests : ServiceCommandTestBase
         (await OutputAsync("queue explain log")).ShouldEndWith(
             "raftmq read log\nits retention (max-messages 2) has removed 3 messages\n"
             + "the reader \"audit\" is 4 messages behind; the stream has removed 2 of them\n"
-            + "overrides, which raftmq queue unset log removes, set: max-messages 2\n");
+            + "these overrides apply (remove them with raftmq queue unset log): max-messages 2\n");
         (await RunAsync("read log --reader audit"))
             .ShouldBe((0, "m3\nm4\n", "skipped 2 messages that the stream no longer has; continuing at offset 3\n"));
     }

@@ -82,7 +82,7 @@ public sealed class QueueExplanationTests
         "diagnosis":{"origins":{"timeToLiveMs":"policy","overflow":"policy","maxBytes":"override","maxFailures":"preset"}}}
         """)).TakeLast(2).ShouldBe([
             "the policy short sets: time-to-live-ms 5, overflow reject",
-            "overrides, which raftmq queue unset jobs removes, set: max-bytes none"]);
+            "these overrides apply (remove them with raftmq queue unset jobs): max-bytes none"]);
 
     [Theory]
     [InlineData("deadLetterQueue", null,
