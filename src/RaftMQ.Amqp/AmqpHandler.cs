@@ -1,9 +1,3 @@
-using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Broker;
-using RaftMQ.Node.Connections;
-
 namespace RaftMQ.Amqp;
 
 /// <summary>Serves AMQP 0-9-1 on the connections of a listener.</summary>

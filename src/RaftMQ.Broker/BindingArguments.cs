@@ -1,7 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The arguments of a binding, as RabbitMQ clients write them.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Counts the AMQP connections and channels of this node, by user and by virtual host. Thread-safe.</summary>

@@ -1,10 +1,3 @@
-using System.Collections.Concurrent;
-using System.Net;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The clients that keep a connection to this node.</summary>

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The cluster limits that users may change. The engine has more limits, which are internal.</summary>

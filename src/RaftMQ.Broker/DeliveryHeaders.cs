@@ -1,7 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Broker;
 
 /// <summary>

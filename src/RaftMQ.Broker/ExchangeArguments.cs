@@ -1,6 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The type and the arguments of an exchange, as RabbitMQ clients write them.</summary>

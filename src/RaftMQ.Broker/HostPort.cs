@@ -1,7 +1,3 @@
-using System.Globalization;
-using System.Net;
-using System.Text;
-
 namespace RaftMQ.Broker;
 
 /// <summary>An address, written as <c>host:port</c>, or as <c>[host]:port</c> for IPv6.</summary>

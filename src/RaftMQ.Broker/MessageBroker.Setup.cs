@@ -1,6 +1,3 @@
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Broker;
 
 // The work of a node at its start: the first user, and the definitions (docs/decisions/0042).

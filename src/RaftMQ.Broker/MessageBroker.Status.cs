@@ -1,9 +1,3 @@
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Metrics;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
 using static System.Threading.LazyInitializer;
 
 namespace RaftMQ.Broker;
@@ -25,7 +19,7 @@ public sealed partial class MessageBroker
         EnsureInitialized(ref field, () => new NodeMonitor(Node, Configuration, Clients, Version) { Setup = Setup });
 
     /// <summary>Queries the other nodes, and responds to their queries.</summary>
-    public PeerQuestions Peers => EnsureInitialized(ref field, () => new PeerQuestions(Node, Monitor, Clients, History));
+    public PeerRpc Peers => EnsureInitialized(ref field, () => new PeerRpc(Node, Monitor, Clients, History));
 
     internal Sampler History => EnsureInitialized(
         ref field, () => new Sampler(Node, Clients.Counts, Clock, Sampler.BudgetOf(Configuration.Replica.Heap.Bytes)));

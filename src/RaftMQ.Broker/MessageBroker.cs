@@ -1,10 +1,4 @@
 using Microsoft.Extensions.Logging;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Broker.Security;
-using RaftMQ.Broker.Streams;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 
@@ -52,7 +46,7 @@ public sealed partial class MessageBroker
     /// The latest period in which this node could serve clients, because leaders kept confirming contact with it; null before the
     /// first period.
     /// </summary>
-    public ServingPeriod? Serving => Node.Status.Serving;
+    public ConnectionLease? Serving => Node.Status.Serving;
 
     internal IQueueService Node { get; }
 

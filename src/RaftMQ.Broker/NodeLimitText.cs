@@ -1,6 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Describes the limits of a node for error messages.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Explains why a node whose data folder is an older copy no longer takes part in its cluster.</summary>

@@ -1,9 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Maps the outcomes of the replica and the refusals of the queue engine to problems, for all protocols.</summary>

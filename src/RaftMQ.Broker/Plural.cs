@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Formats counts and lists for messages to users.</summary>

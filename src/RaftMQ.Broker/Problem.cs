@@ -1,6 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Why a request was not executed, in words for people.</summary>

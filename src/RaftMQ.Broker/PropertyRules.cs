@@ -1,9 +1,3 @@
-using System.Globalization;
-using System.Security.Cryptography;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Reads the properties of an AMQP message that affect routing and queueing.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker;
 
 /// <summary>Reads the queue declarations of RabbitMQ clients, from AMQP or the management API.</summary>

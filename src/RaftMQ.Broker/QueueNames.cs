@@ -1,7 +1,3 @@
-using System.Text;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The rules for names of queues that clients choose.</summary>

@@ -1,7 +1,3 @@
-using System.Diagnostics.Metrics;
-using RaftMQ.Contracts;
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The metrics of refused requests and logins. No label comes from a client, so the cardinality is bounded.</summary>

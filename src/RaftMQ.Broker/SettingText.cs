@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker;
 
 /// <summary>The settings of a queue as users write them.</summary>

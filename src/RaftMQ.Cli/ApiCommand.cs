@@ -1,8 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli;
 
 /// <summary>The shared parts of commands that send requests to a node.</summary>

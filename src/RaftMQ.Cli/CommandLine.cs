@@ -1,26 +1,6 @@
-using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
-using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Backups;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Cli.Definitions;
-using RaftMQ.Cli.Dev;
-using RaftMQ.Cli.Image;
-using RaftMQ.Cli.Inspect;
-using RaftMQ.Cli.Messages;
-using RaftMQ.Cli.Migrate;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Cli.Secure;
-using RaftMQ.Cli.Serve;
-using RaftMQ.Cli.Users;
-using RaftMQ.Cli.Watching;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Cli;
 

@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace RaftMQ.Cli;
 
 /// <summary>A command whose help ends with examples.</summary>

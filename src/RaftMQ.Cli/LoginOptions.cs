@@ -1,8 +1,4 @@
-using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Net.Http.Headers;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli;
 

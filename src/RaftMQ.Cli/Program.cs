@@ -1,6 +1,3 @@
-using RaftMQ.Cli;
-using RaftMQ.Server.Hosting;
-
 OwnerOnly.Apply();
 SupervisedProcess.IgnoreTerminalIfSupervised(args);
 

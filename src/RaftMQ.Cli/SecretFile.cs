@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli;
 
 /// <summary>Reads a password or a passphrase from the file that an option names.</summary>

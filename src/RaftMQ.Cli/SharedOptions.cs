@@ -1,12 +1,3 @@
-using System.CommandLine;
-using System.CommandLine.Parsing;
-using System.Globalization;
-using RaftMQ.Broker;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Logging;
-
 namespace RaftMQ.Cli;
 
 /// <summary>Options and arguments of several commands.</summary>

@@ -1,6 +1,3 @@
-using System.Net;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client;
 
 // The members and the limits of the cluster. These requests go to the leader, and throw CommandFailedException if they fail. A

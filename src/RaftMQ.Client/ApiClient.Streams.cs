@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Contracts;
 using static RaftMQ.Client.ApiRequest;
 
 namespace RaftMQ.Client;

@@ -1,4 +1,3 @@
-using RaftMQ.Contracts;
 using static RaftMQ.Client.ApiRequest;
 
 namespace RaftMQ.Client;

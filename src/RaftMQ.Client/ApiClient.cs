@@ -1,9 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
-using System.Net.Http.Headers;
-using System.Text.Json;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 

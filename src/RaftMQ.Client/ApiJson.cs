@@ -1,9 +1,5 @@
-using System.Text;
 using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 

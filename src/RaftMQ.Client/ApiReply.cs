@@ -1,7 +1,3 @@
-using System.Net;
-using System.Text.Json;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client;
 
 /// <summary>The outcome of a request.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client;
 
 /// <summary>A request to a node.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Client.Login;
-
 namespace RaftMQ.Client;
 
 /// <summary>Says why a node has not responded to a request.</summary>

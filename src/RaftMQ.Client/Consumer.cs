@@ -1,6 +1,3 @@
-using Microsoft.Extensions.Logging;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client;
 
 /// <summary>The settings of <see cref="RaftMQClient.ConsumeAsync"/>.</summary>

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Text.Json;
-using RaftMQ.Contracts;
 using static RaftMQ.Client.ApiClient;
 
 namespace RaftMQ.Client;

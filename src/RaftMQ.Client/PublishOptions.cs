@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-
 namespace RaftMQ.Client;
 
 /// <summary>The optional properties of a message.</summary>

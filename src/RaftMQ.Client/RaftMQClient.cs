@@ -1,9 +1,5 @@
 using System.Runtime.CompilerServices;
-using System.Text;
-using System.Text.Json.Nodes;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client;
 

@@ -1,9 +1,3 @@
-using System.Net.Http.Headers;
-using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Client.Login;
-
 namespace RaftMQ.Client;
 
 /// <summary>The settings of a <see cref="RaftMQClient"/>. The client copies the settings when it is created.</summary>

@@ -1,6 +1,3 @@
-using System.Text;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client;
 
 /// <summary>One delivery of a message. No other consumer gets the message until it is settled or its lease ends.</summary>

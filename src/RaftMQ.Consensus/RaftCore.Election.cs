@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>
@@ -311,7 +309,7 @@ public sealed partial class RaftCore
     /// Accepts the sender as the leader. The request must be of a type that only leaders send, and of the current term or a later
     /// term.
     /// </summary>
-    private void Follow(Message request)
+    private void Follow(RaftMessage request)
     {
         Invariant.Require(request.Term > CurrentTerm || Role != Role.Leader, "a term has one leader (§5.2)");
         if (request.Term > CurrentTerm || Role != Role.Follower)
@@ -345,5 +343,5 @@ public sealed partial class RaftCore
     }
 
     /// <summary>Sends a reply now if the current term is durable, otherwise after the term is persisted.</summary>
-    private void Reply(Message message) => (_durableTerm == CurrentTerm ? _sendNow : _sendAfterPersist).Add(message);
+    private void Reply(RaftMessage message) => (_durableTerm == CurrentTerm ? _sendNow : _sendAfterPersist).Add(message);
 }

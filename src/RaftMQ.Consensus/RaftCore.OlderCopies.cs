@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>
@@ -62,7 +60,7 @@ public sealed partial class RaftCore
         }
     }
 
-    private void RespondAsOlderCopy(Message message)
+    private void RespondAsOlderCopy(RaftMessage message)
     {
         if (message is AppendEntries or InstallSnapshot)
         {
@@ -92,7 +90,7 @@ public sealed partial class RaftCore
     /// Remembers the term and the match index that a message proves to be durable on its sender. Only message types that are sent
     /// after the sender's term is durable count as proof. Read requests and pre-votes do not count.
     /// </summary>
-    private void RecordClaim(Message message)
+    private void RecordClaim(RaftMessage message)
     {
         bool isDurableThere = message is AppendEntries or AppendEntriesResponse or InstallSnapshot or InstallSnapshotResponse
             or RequestVote { PreVote: false } or RequestVoteResponse { PreVote: false };

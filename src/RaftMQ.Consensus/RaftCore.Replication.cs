@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>
@@ -175,7 +173,7 @@ public sealed partial class RaftCore
     /// Records the fields that are common to all responses to a leader, and returns the sender's progress. Returns null if the
     /// response is not for this leader, or if the response has a newer term, which makes this server step down.
     /// </summary>
-    private PeerProgress? RecordResponse(Message response, ulong readRound, bool acceptsPublishes)
+    private PeerProgress? RecordResponse(RaftMessage response, ulong readRound, bool acceptsPublishes)
     {
         if (response.Term > CurrentTerm)
         {

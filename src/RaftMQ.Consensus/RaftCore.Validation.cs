@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>
@@ -20,7 +18,7 @@ public sealed partial class RaftCore
         && message.Term >= CurrentTerm && Validate(message) is null;
 
     /// <summary>Returns why a message contradicts what this server knows, or null.</summary>
-    private string? Validate(Message message) => message switch
+    private string? Validate(RaftMessage message) => message switch
     {
         _ when message.Term > HighestNextTerm => $"its term {message.Term} is more than {MaxTermStep} after term {CurrentTerm}",
         AppendEntries append when append.Term >= CurrentTerm => ValidateLeader(append) ?? ValidateEntries(append),
@@ -42,7 +40,7 @@ public sealed partial class RaftCore
     /// such messages, this server reaches the sender's term. This server must be able to reach that term, because the other
     /// servers may have accepted the term while this server was down. Raising the term is always safe (§5.1).
     /// </summary>
-    private void ApproachTerm(Message dropped)
+    private void ApproachTerm(RaftMessage dropped)
     {
         if (dropped.Term > HighestNextTerm)
         {
@@ -53,7 +51,7 @@ public sealed partial class RaftCore
     /// <summary>
     /// Returns an error if this server knows another leader in the message's term (Election Safety, §5.2); otherwise null.
     /// </summary>
-    private string? ValidateLeader(Message message) =>
+    private string? ValidateLeader(RaftMessage message) =>
         message.Term == CurrentTerm && Leader is { } leader && leader != message.From
         ? $"it comes from a leader of term {message.Term}, but the leader of that term is node {leader.Node}"
         : null;
@@ -103,7 +101,7 @@ public sealed partial class RaftCore
         ? $"it contains entry {position.Index} with term {position.Term}, but that entry is committed with term {term}"
         : null;
 
-    private bool IsForThisLeader(Message response) =>
+    private bool IsForThisLeader(RaftMessage response) =>
         Role == Role.Leader && response.Term == CurrentTerm && PeerFor(response.From) is not null;
 
     private string? ValidateRound(ulong round) =>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>The role of a server (§5.1). A server that asks for pre-votes is a <see cref="Candidate"/> too.</summary>
@@ -49,8 +47,8 @@ public sealed partial class RaftCore
     private readonly RaftLog _log;
     private readonly SplitMix _random;
     private readonly List<LogEntry> _toAppend = [];
-    private readonly List<Message> _sendNow = [];
-    private readonly List<Message> _sendAfterPersist = [];
+    private readonly List<RaftMessage> _sendNow = [];
+    private readonly List<RaftMessage> _sendAfterPersist = [];
     private readonly List<ReadReady> _readsReady = [];
     private readonly List<ReadId> _readsLost = [];
     private readonly List<LoadRequest> _loads = [];
@@ -133,7 +131,7 @@ public sealed partial class RaftCore
     /// checked the message with <see cref="MessageRules"/>.
     /// </summary>
     /// <returns>The reason if the message was dropped because it contradicts what this server knows. Otherwise null.</returns>
-    public string? Receive(Message message)
+    public string? Receive(RaftMessage message)
     {
         if (message.To != _options.Self)
         {
@@ -254,7 +252,7 @@ public sealed partial class RaftCore
     /// (2) A candidate, because the candidate's log may be longer and already make it a voter (thesis §4.1).
     /// (3) A server that is being removed, because that server keeps responding as long as the leader sends it entries.
     /// </summary>
-    private bool IsFromCurrentIncarnation(Message message)
+    private bool IsFromCurrentIncarnation(RaftMessage message)
     {
         if (message is AppendEntries or InstallSnapshot or ReadIndexResponse or TimeoutNow || Membership!.Counts(message.From))
         {

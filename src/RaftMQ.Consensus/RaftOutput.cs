@@ -1,5 +1,3 @@
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Consensus;
 
 /// <summary>
@@ -65,10 +63,10 @@ public sealed class RaftOutput
     public List<LogEntry> Append { get; } = [];
 
     /// <summary>Messages that may be sent at once, because they depend only on durable state.</summary>
-    public List<Message> SendNow { get; } = [];
+    public List<RaftMessage> SendNow { get; } = [];
 
     /// <summary>Messages that may be sent only when this write and all earlier writes are durable.</summary>
-    public List<Message> SendAfterPersist { get; } = [];
+    public List<RaftMessage> SendAfterPersist { get; } = [];
 
     /// <summary>The new commit index, if it changed. Entries up to it may be applied.</summary>
     public LogIndex? CommitIndex { get; set; }

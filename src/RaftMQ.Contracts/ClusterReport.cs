@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>The cluster as one node knows it. Only the leader knows the progress of the other members.</summary>

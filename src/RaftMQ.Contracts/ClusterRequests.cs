@@ -1,5 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>A request to transfer the leadership.</summary>

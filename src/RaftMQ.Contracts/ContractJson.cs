@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>The generated JSON code of the request and response records. An optional field is left out if null.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>The state of one node, for people and tests. Numbers that can exceed 2^53 are strings.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>The problems, the nodes and the message counts of the cluster.</summary>

@@ -1,6 +1,4 @@
 using RaftMQ.Client;
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Embedded;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Embedded;
 

@@ -1,15 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftMQ.Broker;
-using RaftMQ.Consensus;
 using RaftMQ.Contracts;
 using RaftMQ.Node;
-using RaftMQ.Queues;
 using RaftMQ.Replica.Capacity;
 using RaftMQ.Replica.Peers;
 using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Transport;
 

@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Embedded;
 
 /// <summary>

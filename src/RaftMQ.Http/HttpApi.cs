@@ -1,22 +1,5 @@
 using System.Diagnostics;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using RaftMQ.Broker;
-using RaftMQ.Http.Cluster;
-using RaftMQ.Http.Connections;
-using RaftMQ.Http.Course;
-using RaftMQ.Http.Exchanges;
-using RaftMQ.Http.Management;
-using RaftMQ.Http.Messages;
-using RaftMQ.Http.Metrics;
-using RaftMQ.Http.OpenApi;
-using RaftMQ.Http.Policies;
-using RaftMQ.Http.Queues;
-using RaftMQ.Http.Status;
-using RaftMQ.Http.Streams;
-using RaftMQ.Http.Users;
-using RaftMQ.Http.VirtualHosts;
-using RaftMQ.Http.WebConsole;
 
 namespace RaftMQ.Http;
 

@@ -1,9 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http;
 
 /// <summary>The state and the services that all endpoints of a node share.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Replica.Disk;
-
 namespace RaftMQ.Node;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Node;
 
 /// <summary>A backup could not begin, or ended before it was complete.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Node;
 
 /// <summary>The part of the <see cref="BodyBudget"/> that is reserved for the messages of one receive request.</summary>

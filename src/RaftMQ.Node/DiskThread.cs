@@ -1,7 +1,3 @@
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Disk;
-
 namespace RaftMQ.Node;
 
 /// <summary>The thread of a disk worker. It passes all waiting work to the worker at once.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Node;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Node;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Node;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Node;
 
 /// <summary>A question to another node, or the reply. The replica never sees inquiries.</summary>

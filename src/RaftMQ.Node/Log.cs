@@ -1,5 +1,3 @@
-using Microsoft.Extensions.Logging;
-
 namespace RaftMQ.Node;
 
 /// <summary>The log lines of a node. RaftMQ.Server writes those of the replica.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Replica.Apply;
-
 namespace RaftMQ.Node;
 
 /// <summary>Why a node ended.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica;
-
 namespace RaftMQ.Node;
 
 /// <summary>The current use of the resources that have a limit, in the queues and in the node.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Node;
 
 /// <summary>The settings of a node. The settings of its replica, its Raft core and its log are nested records.</summary>

@@ -1,8 +1,5 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Users;
 using RaftMQ.Replica.Capacity;
-using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
@@ -95,7 +92,7 @@ public sealed record NodeStatus
     /// The latest period in which the node may serve client connections. If this period has ended, the node is cut off from the
     /// cluster.
     /// </summary>
-    public ServingPeriod? Serving { get; init; }
+    public ConnectionLease? Serving { get; init; }
 
     /// <summary>The clock of the node, from which <see cref="BehindMs"/> and <see cref="LogTimeMs"/> come.</summary>
     public TimeProvider Clock { private get; init; } = TimeProvider.System;

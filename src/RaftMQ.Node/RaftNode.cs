@@ -1,20 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Node;
@@ -71,11 +57,11 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
         _received = new BodyBudget(options.MaxReceivedBytes);
         _status = new StatusPublisher(options.Node, options.Clock);
-        Inquiries = new PeerInquiries(network, () => Status.Identity, logger, options.Clock);
+        Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
 
     /// <summary>Questions to and from other nodes.</summary>
-    public PeerInquiries Inquiries { get; }
+    public PeerRpcChannel Inquiries { get; }
 
     /// <summary>The load of the replica thread, the log thread and the disk thread.</summary>
     public IReadOnlyList<ThreadLoad> Threads => [_loads.Replica, _loads.Log, _loads.Disk];

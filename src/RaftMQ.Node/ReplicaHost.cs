@@ -1,18 +1,3 @@
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Node;
 
 /// <summary>

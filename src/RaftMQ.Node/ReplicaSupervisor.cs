@@ -1,15 +1,3 @@
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Node;
 
 /// <summary>

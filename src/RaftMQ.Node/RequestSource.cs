@@ -1,7 +1,4 @@
 using System.Threading.Tasks.Sources;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node;
 

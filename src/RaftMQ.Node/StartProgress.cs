@@ -1,6 +1,4 @@
 using System.Globalization;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Node;
 

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Node;
 
 /// <summary>Publishes a new <see cref="NodeStatus"/> after each turn of the replica's loop that has changed the status.</summary>
@@ -20,7 +15,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
     private NodeStatus _status = new()
     {
         Identity = new ServerIdentity(ClusterId.None, new ServerId(node, 0)),
-        Serving = new ServingPeriod(clock),
+        Serving = new ConnectionLease(clock),
         Clock = clock,
     };
 
@@ -60,7 +55,7 @@ internal sealed class StatusPublisher(NodeId node, TimeProvider clock)
             : replica.IsRemoved ? NodePhase.Removed
             : NodePhase.AwaitingPromotion;
         NodeStatus before = Current;
-        ServingPeriod serving = before.Serving!.Continue(replica.ServesUntilMs);
+        ConnectionLease serving = before.Serving!.Continue(replica.ServesUntilMs);
         bool isNews = before.Phase != phase || before.Role != core.Role || before.Term != core.CurrentTerm
             || before.Leader != core.Leader?.Node || before.Identity != replica.Identity || before.Serving != serving;
         FollowerProgress[] followers = core.Role == Role.Leader ? FollowersOf(replica) : [];

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Queues;
 
 /// <summary>A binding from an exchange to a queue or to another exchange.</summary>

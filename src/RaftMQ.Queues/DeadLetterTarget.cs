@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues;
 
 /// <summary>Where a queue sends its dead letters.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

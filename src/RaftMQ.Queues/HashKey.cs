@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Queues;
 
 /// <summary>The part of a message that a hash exchange hashes: a header, a property, or else the routing key.</summary>

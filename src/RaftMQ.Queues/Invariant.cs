@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace RaftMQ.Queues;
 
 /// <summary>Checks invariants of the engine, in release builds too.</summary>

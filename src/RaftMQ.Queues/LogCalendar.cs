@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues;
 
 /// <summary>How a message names its group (docs/decisions/0051).</summary>

@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

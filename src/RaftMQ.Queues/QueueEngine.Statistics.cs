@@ -1,5 +1,3 @@
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues;
 
 // Reads for statistics. The types are in Statistics.cs.

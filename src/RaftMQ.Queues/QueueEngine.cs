@@ -1,12 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.Rules;
-using RaftMQ.Queues.Snapshots;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

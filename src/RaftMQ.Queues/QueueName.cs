@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Text;
-
 namespace RaftMQ.Queues;
 
 /// <summary>The name of a queue together with its virtual host.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues;
 
 /// <summary>What a <see cref="Settle"/> does with its messages. The numbers are part of the log format.</summary>

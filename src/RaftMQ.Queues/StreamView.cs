@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

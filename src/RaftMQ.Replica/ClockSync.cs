@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Replica;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica;
 
 /// <summary>

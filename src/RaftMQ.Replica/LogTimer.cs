@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Batches;
-
 namespace RaftMQ.Replica;
 
 /// <summary>

@@ -1,18 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Formation;
-using RaftMQ.Replica.Members;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Persistence;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Replica.Snapshots;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica;
 
 /// <summary>
@@ -386,7 +371,7 @@ public sealed class QueueReplica
         _output.Clear();
         Core.Drain(_output);
         _persister.Persist(_output);
-        foreach (Consensus.Messages.Message message in _output.SendNow)
+        foreach (RaftMessage message in _output.SendNow)
         {
             _persister.Send(message);
         }

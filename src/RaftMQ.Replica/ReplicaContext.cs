@@ -1,11 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica;
 
 /// <summary>The data that all parts of a replica share.</summary>

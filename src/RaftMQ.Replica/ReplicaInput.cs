@@ -1,10 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Replica.Capacity;
-
 namespace RaftMQ.Replica;
 
 /// <summary>The condition under which nodes with empty folders create a cluster (docs/decisions/0016).</summary>

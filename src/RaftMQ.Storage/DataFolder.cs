@@ -1,6 +1,4 @@
 using System.Text;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Storage;
 

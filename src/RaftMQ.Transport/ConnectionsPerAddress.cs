@@ -1,6 +1,3 @@
-using System.Net;
-using RaftMQ.Node.Connections;
-
 namespace RaftMQ.Transport;
 
 /// <summary>

@@ -1,13 +1,4 @@
-using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
-using System.Net.Sockets;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Links;
 
 namespace RaftMQ.Transport;
 

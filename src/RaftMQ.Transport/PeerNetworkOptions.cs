@@ -1,7 +1,3 @@
-using System.Net;
-using RaftMQ.Consensus;
-using RaftMQ.Transport.Tls;
-
 namespace RaftMQ.Transport;
 
 /// <summary>Settings of <see cref="PeerNetwork"/>.</summary>

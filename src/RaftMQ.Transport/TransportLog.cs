@@ -1,7 +1,3 @@
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Transport.Codec;
-
 namespace RaftMQ.Transport;
 
 /// <summary>The log lines of this project. Each says what happened, why, and what to do.</summary>

@@ -52,7 +52,7 @@ internal sealed class LyingNetwork(TestCluster cluster, int oneIn)
     {
         (ServerId from, ServerId to) = (real.From, real.To);
         Term term = (real as RaftPeerMessage)?.Message.Term ?? new Term(1);
-        Message[] rare =
+        RaftMessage[] rare =
             [new TimeoutNow(from, to, term), new TransferRefusal(from, to, term), new OlderCopyNotice(from, to, term)];
         PeerMessage[] kinds = [.. _lastOfKind.Values, .. rare.Select(message => new RaftPeerMessage(message))];
         PeerMessage old = kinds[_random.Next(kinds.Length)];

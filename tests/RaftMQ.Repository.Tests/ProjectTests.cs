@@ -128,6 +128,6 @@ public sealed partial class ProjectTests
     [GeneratedRegex("^(src|tools)/.*csproj$")]
     private static partial Regex ProjectFile();
 
-    [GeneratedRegex(@"^using (?:static )?RaftMQ\.([A-Za-z]+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^(?:global )?using (?:static )?RaftMQ\.([A-Za-z]+)", RegexOptions.Multiline)]
     private static partial Regex Namespace();
 }

@@ -1,11 +1,4 @@
 using System.Collections.Immutable;
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 
 namespace RaftMQ.Amqp.Channels;
 

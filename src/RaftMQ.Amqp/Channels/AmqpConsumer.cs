@@ -1,9 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>Puts the deliveries of one subscription into the outbox.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Amqp.Connections;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>The part of a connection's memory that belongs to one channel, and is freed with it.</summary>

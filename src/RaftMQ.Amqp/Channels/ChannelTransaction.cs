@@ -1,9 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>Collects the publishes and settlements of a transaction. The commit submits them as one atomic request.</summary>

@@ -1,10 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using RaftMQ.Amqp.Wire;
 using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 

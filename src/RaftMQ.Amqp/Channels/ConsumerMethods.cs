@@ -1,12 +1,4 @@
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Consumers;
 using RaftMQ.Broker.Streams;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Amqp.Channels;
 

@@ -1,8 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>

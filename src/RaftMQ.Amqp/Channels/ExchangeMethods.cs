@@ -1,9 +1,3 @@
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>The methods of the class <c>exchange</c>.</summary>

@@ -1,15 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Publishing;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>

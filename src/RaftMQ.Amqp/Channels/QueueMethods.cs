@@ -1,10 +1,5 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Channels;
 

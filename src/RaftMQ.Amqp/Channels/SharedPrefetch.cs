@@ -1,5 +1,3 @@
-using RaftMQ.Amqp.Wire;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Amqp.Channels;
 
 /// <summary>

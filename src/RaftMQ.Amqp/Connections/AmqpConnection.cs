@@ -1,14 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Amqp.Channels;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Node.Connections;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The connection of one client. Opens and closes the connection, and holds the state that its channels share.</summary>

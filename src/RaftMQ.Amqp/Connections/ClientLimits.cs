@@ -1,8 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>

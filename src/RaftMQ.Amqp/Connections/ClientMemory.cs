@@ -1,6 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>

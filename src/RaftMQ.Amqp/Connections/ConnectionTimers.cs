@@ -1,8 +1,3 @@
-using RaftMQ.Amqp.Channels;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The periodic checks of an open connection: heartbeats, slow publishes and consumer timeouts.</summary>

@@ -1,12 +1,5 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.IO.Pipelines;
-using System.Text;
-using RaftMQ.Amqp.Channels;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 

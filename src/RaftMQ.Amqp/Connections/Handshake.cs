@@ -1,12 +1,3 @@
-using System.Text;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>Opens a connection: capabilities, login, limits and virtual host (AMQP 0-9-1, section 2.2.4).</summary>

@@ -1,12 +1,4 @@
-using System.Net;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Amqp.Connections;
 

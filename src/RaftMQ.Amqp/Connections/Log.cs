@@ -1,6 +1,3 @@
-using System.Net;
-using Microsoft.Extensions.Logging;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The log messages of the AMQP port.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Publishing;
-using RaftMQ.Node.Connections;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The limits and budgets that all connections of a node share.</summary>

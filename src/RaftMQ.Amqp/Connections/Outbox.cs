@@ -1,10 +1,4 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Runtime.InteropServices;
-using RaftMQ.Amqp.Channels;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Node;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Amqp.Connections;
 

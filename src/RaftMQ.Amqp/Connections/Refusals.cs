@@ -1,9 +1,3 @@
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>Translates the broker's problems into the reply codes and texts that AMQP clients know.</summary>

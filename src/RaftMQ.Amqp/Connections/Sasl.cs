@@ -1,10 +1,3 @@
-using System.Net;
-using System.Text;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Amqp.Wire;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Amqp.Connections;
 
 /// <summary>The mechanisms with which a client logs in (RFC 4422).</summary>

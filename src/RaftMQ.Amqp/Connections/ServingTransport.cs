@@ -1,9 +1,4 @@
-using System.Net;
 using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Broker;
-using RaftMQ.Node;
 
 namespace RaftMQ.Amqp.Connections;
 
@@ -25,9 +20,9 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         new Listener(await transport.BindAsync(endpoint, cancellationToken), this);
 
-    private async Task<ServingPeriod> FirstPeriodAsync(CancellationToken unbound)
+    private async Task<ConnectionLease> FirstPeriodAsync(CancellationToken unbound)
     {
-        ServingPeriod? period;
+        ConnectionLease? period;
         while ((period = broker.Serving) is null)
         {
             await Task.Delay(RetryInterval, broker.Clock, unbound);
@@ -110,7 +105,7 @@ internal sealed class ServingTransport(IConnectionListenerFactory transport, Mes
 
         private async Task FollowNodeAsync(ServingTransport owner, CancellationToken unbound)
         {
-            ServingPeriod period = await owner.FirstPeriodAsync(unbound);
+            ConnectionLease period = await owner.FirstPeriodAsync(unbound);
             while (true)
             {
                 await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, period.Ended).WaitAsync(unbound)

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>An AMQP error. Depending on the reply code, the error closes the channel or the whole connection.</summary>

@@ -1,7 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>Reads the arguments of a method one after the other.</summary>

@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Buffers.Binary;
-
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>A frame: type (1 byte), channel (2), length (4), payload, end (1).</summary>

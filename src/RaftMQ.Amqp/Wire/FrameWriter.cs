@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>Writes frames one after the other.</summary>

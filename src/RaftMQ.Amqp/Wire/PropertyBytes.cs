@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Amqp.Wire;
 
 /// <summary>Changes one property of a message. The other properties keep their bytes, even if they are not UTF-8.</summary>

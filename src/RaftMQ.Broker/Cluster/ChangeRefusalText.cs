@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Explains why a change of the cluster is not possible.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Broker.History;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>How deep a list of clients goes.</summary>

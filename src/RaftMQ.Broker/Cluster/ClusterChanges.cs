@@ -1,12 +1,7 @@
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Changes the members or the leader. Only the leader executes a change, and every change is idempotent.</summary>
-internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerQuestions peers)
+internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerRpc peers)
 {
     /// <summary>
     /// Executes a change on this node. A follower forwards the change to the leader, or returns the leader's address.

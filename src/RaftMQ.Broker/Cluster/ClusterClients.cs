@@ -1,14 +1,8 @@
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Lists the AMQP connections, channels and consumers of all nodes in full detail, for the management API.</summary>
 /// <param name="heapBytes">The memory of this process. A list may use a sixteenth, from 4 to 128 MiB.</param>
-internal sealed class ClusterClients(PeerQuestions peers, long heapBytes, TimeProvider clock)
+internal sealed class ClusterClients(PeerRpc peers, long heapBytes, TimeProvider clock)
 {
     /// <summary>How long a node that hangs delays a list. KEDA and Telegraf give up after three seconds.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);

@@ -1,16 +1,7 @@
-using System.Globalization;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Cluster;
 
 /// <summary>Lists and closes the AMQP connections of all nodes.</summary>
-internal sealed class ClusterConnections(IQueueService queues, PeerQuestions peers)
+internal sealed class ClusterConnections(IQueueService queues, PeerRpc peers)
 {
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 

@@ -1,7 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>

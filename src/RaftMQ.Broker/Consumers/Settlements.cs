@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.ObjectPool;
-using RaftMQ.Broker.Streams;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Broker.Consumers;
 

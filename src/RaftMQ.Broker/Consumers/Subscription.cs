@@ -1,9 +1,3 @@
-using RaftMQ.Broker.Streams;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Consumers;
-
 namespace RaftMQ.Broker.Consumers;
 
 /// <summary>

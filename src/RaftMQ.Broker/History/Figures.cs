@@ -1,5 +1,3 @@
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.History;
 
 /// <summary>

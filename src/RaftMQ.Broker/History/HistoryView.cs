@@ -1,6 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.History;
 
 /// <summary>

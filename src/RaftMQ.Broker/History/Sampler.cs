@@ -1,7 +1,3 @@
-using RaftMQ.Broker.Status;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.History;
 
 /// <summary>

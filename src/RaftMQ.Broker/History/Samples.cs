@@ -1,5 +1,3 @@
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.History;
 
 /// <summary>A moment at which a node took a sample.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>A metric that is reported both as a total of all queues and for each single queue.</summary>

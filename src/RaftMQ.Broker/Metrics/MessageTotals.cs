@@ -1,8 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Diagnostics.Metrics;
-using RaftMQ.Broker.Status;
-using RaftMQ.Node;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Broker.Metrics;
 

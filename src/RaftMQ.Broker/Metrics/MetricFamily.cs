@@ -1,7 +1,3 @@
-using System.Buffers;
-using System.Diagnostics.Metrics;
-using System.Globalization;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using System.Buffers;
-using System.Collections.Concurrent;
-using System.Diagnostics.Metrics;
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using System.Buffers;
-using System.Diagnostics.Metrics;
-using System.IO.Pipelines;
-using RaftMQ.Broker.Status;
-using RaftMQ.Node;
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>Records the metrics of a node until disposed (<c>docs/reference/metrics.md</c>).</summary>

@@ -1,7 +1,3 @@
-using System.Buffers;
-using System.Globalization;
-using System.Text;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>The text format of Prometheus, version 0.0.4.</summary>

@@ -1,9 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using System.Text;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>Writes the metrics of single queues. They have no instruments, so they cost nothing until requested.</summary>

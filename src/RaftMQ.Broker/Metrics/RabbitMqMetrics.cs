@@ -1,10 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>

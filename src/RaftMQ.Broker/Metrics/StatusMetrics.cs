@@ -1,9 +1,3 @@
-using System.Diagnostics.Metrics;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Broker.Metrics;
 
 /// <summary>The metrics that are read from the status of a node when they are collected.</summary>

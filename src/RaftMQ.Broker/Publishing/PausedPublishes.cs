@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>

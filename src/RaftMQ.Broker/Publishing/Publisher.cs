@@ -1,11 +1,5 @@
-using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.ObjectPool;
-using RaftMQ.Node;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Publishing;
 
@@ -30,7 +24,7 @@ public sealed class Publisher
         new UnboundedChannelOptions { SingleReader = true, SingleWriter = true });
 
     private RequestList? _collected;
-    private PublishChain _chain = new(0);
+    private PublishFence _chain = new(0);
     private TaskCompletionSource? _idle;
 
     /// <summary>
@@ -147,7 +141,7 @@ public sealed class Publisher
     {
         if (IsIdle && (_chain.IsBroken || _chain.Epoch != _pause.Epoch))
         {
-            _chain = new PublishChain(_pause.Epoch);
+            _chain = new PublishFence(_pause.Epoch);
         }
 
         _added++;
@@ -162,7 +156,7 @@ public sealed class Publisher
     {
         if (list.Chain!.IsBroken)
         {
-            // The PublishChain is broken, which means that earlier messages are paused. This list must wait behind those
+            // The PublishFence is broken, which means that earlier messages are paused. This list must wait behind those
             // messages.
             _pause.Count((long)PausedPublishes.BytesOfEach(list) * list.ListCount);
             _pending.Writer.TryWrite(new PendingList(list, default, IsSubmitted: false));
@@ -298,7 +292,7 @@ public sealed class Publisher
 
     /// <summary>
     /// Adds the lists that followed the paused messages to <paramref name="paused"/>, and frees their space in the window. None
-    /// of these lists was stored, because they belong to the same broken <see cref="PublishChain"/>.
+    /// of these lists was stored, because they belong to the same broken <see cref="PublishFence"/>.
     /// </summary>
     /// <returns>Whether there are paused messages, and they should still be retried.</returns>
     private async ValueTask<bool> JoinAsync(PausedPublishes paused)

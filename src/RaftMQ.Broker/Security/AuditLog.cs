@@ -1,11 +1,4 @@
-using System.Net;
-using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using RaftMQ.Node;
-using RaftMQ.Node.Connections;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Security;
 

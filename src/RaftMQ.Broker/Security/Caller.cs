@@ -1,14 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
-using System.Text;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Net;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>The credentials that a client presents to log in. A client with empty credentials logs in as the guest.</summary>

@@ -1,8 +1,3 @@
-using System.Collections.Concurrent;
-using System.Net;
-using RaftMQ.Contracts;
-using RaftMQ.Node.Connections;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>The user that a node creates in a cluster that has never had a user.</summary>

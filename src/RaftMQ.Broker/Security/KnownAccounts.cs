@@ -1,8 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>The proof that a client is a certain user. A login ends when its secret is no longer valid.</summary>

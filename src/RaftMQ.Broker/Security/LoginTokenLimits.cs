@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>Limits how often a user creates and revokes <see cref="LoginTokens"/>.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>Tokens that users get in exchange for their password, so that a browser need not keep it (decision 25).</summary>

@@ -1,9 +1,3 @@
-using System.Net;
-using RaftMQ.Contracts;
-using RaftMQ.Node.Connections;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>Authenticates clients.</summary>

@@ -1,6 +1,3 @@
-using System.Globalization;
-using System.Security.Cryptography;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,8 +1,4 @@
-using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
-using System.Text;
 using System.Threading.RateLimiting;
-using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 

@@ -1,7 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,10 +1,5 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
-using System.Security.Cryptography;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
 
 namespace RaftMQ.Broker.Security;
 

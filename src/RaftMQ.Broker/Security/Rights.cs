@@ -1,8 +1,4 @@
-using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.RegularExpressions;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker.Security;
 

@@ -1,8 +1,3 @@
-using System.Text;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>The rules for names, passwords and patterns that administrators choose.</summary>

@@ -1,8 +1,3 @@
-using System.Collections.Concurrent;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Security;
 
 /// <summary>

@@ -1,14 +1,3 @@
-using System.Diagnostics;
-using System.Globalization;
-using System.Text;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Broker;
 
 // Looking at messages without receiving them, and changing single messages. Each method needs the read permission. As for any

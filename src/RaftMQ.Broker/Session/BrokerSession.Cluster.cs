@@ -1,13 +1,4 @@
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
 using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 

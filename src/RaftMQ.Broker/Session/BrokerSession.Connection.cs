@@ -1,12 +1,3 @@
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Broker.Publishing;
-using RaftMQ.Broker.Security;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 // The lifecycle of a client that stays connected: OpenAsync, EndAsync, Close.
@@ -19,7 +10,7 @@ public sealed partial class BrokerSession
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(250);
 
     private PublishPause? _pause;
-    private ServingPeriod? _period;
+    private ConnectionLease? _period;
     private ITimer? _loginWatch;
 
     /// <summary>
@@ -57,7 +48,7 @@ public sealed partial class BrokerSession
 
     /// <summary>
     /// Registers a callback that closes the connection when this node is cut off, which ends the current
-    /// <see cref="ServingPeriod"/> (docs/decisions/0031).
+    /// <see cref="ConnectionLease"/> (docs/decisions/0031).
     /// </summary>
     public CancellationTokenRegistration CloseWhenCutOff()
     {

@@ -1,15 +1,3 @@
-using System.Security.Cryptography;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Consensus;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Consumers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 // Consuming for clients that stay connected. A client holds a message until it settles the message or the session ends.

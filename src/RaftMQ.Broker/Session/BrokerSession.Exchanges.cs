@@ -1,11 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Broker;
 
 public sealed partial class BrokerSession

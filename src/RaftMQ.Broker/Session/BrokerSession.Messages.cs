@@ -1,14 +1,3 @@
-using System.Text;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 // Publishing, receiving and settling for clients that send a request and wait for its response.

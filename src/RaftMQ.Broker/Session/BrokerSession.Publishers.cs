@@ -1,10 +1,3 @@
-using RaftMQ.Broker.Publishing;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 // Pipelined publishing for clients that stay connected. Only the reader of the connection calls these methods.

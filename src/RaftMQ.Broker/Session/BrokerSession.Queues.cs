@@ -1,11 +1,4 @@
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 

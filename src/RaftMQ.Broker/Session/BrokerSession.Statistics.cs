@@ -1,13 +1,3 @@
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 // Statistics and clients of the whole cluster.

@@ -1,11 +1,4 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Net.ServerSentEvents;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.Metrics;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Broker;
 

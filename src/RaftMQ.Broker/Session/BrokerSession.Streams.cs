@@ -1,12 +1,4 @@
 using System.Collections.Immutable;
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Broker.Streams;
-using RaftMQ.Contracts;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker;
 

@@ -1,11 +1,3 @@
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker;
 
 public sealed partial class BrokerSession

@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Broker;
 
 /// <summary>A message that a client publishes. The default exchange has an empty name, and routes by the queue's name.</summary>

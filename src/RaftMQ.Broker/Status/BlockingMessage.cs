@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>A message that blocks its group. Its texts have no message content, so they need no read permission.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-using RaftMQ.Contracts;
 using RaftMQ.Replica.Events;
 using static RaftMQ.Contracts.OverviewProblem;
 

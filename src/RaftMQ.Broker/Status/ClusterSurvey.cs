@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>What the nodes have reported about themselves at one moment.</summary>

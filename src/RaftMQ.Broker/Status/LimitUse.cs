@@ -1,10 +1,3 @@
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Capacity;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>A virtual host that uses at least 90 % of its own limit, or of its share of a shared limit.</summary>

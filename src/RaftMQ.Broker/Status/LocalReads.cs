@@ -1,7 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>

@@ -1,13 +1,10 @@
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>
 /// Asks all members how they are, for answers that an operator acts on, such as whether a node may be stopped. Concurrent
 /// callers share one round of questions, so clients cannot flood the other nodes.
 /// </summary>
-internal sealed class NodeCensus(NodeMonitor monitor, PeerQuestions peers, TimeProvider clock)
+internal sealed class NodeCensus(NodeMonitor monitor, PeerRpc peers, TimeProvider clock)
 {
     /// <summary>How long a round waits for a member that hangs or is cut off.</summary>
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(800);

@@ -1,10 +1,3 @@
-using System.Diagnostics;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Capacity;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
 using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Broker.Status;

@@ -1,18 +1,8 @@
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Security;
-using RaftMQ.Broker.Streams;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>Samples the overview at most once a second for all clients, and only on demand.</summary>
 internal sealed class OverviewSampler(
-    IQueueService queues, NodeMonitor monitor, PeerQuestions peers, Sampler history, StreamGaps gaps)
+    IQueueService queues, NodeMonitor monitor, PeerRpc peers, Sampler history, StreamGaps gaps)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 

@@ -1,12 +1,4 @@
 using System.Net.ServerSentEvents;
-using System.Runtime.CompilerServices;
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Broker.Status;
 

@@ -1,8 +1,3 @@
-using System.Globalization;
-using RaftMQ.Broker.History;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>

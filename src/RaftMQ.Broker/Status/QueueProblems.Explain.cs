@@ -1,6 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Broker.Status;
 
 // Explains one queue in detail. QueueProblems.cs finds the worst of all queues.

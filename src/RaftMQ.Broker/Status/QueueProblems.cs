@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using static RaftMQ.Contracts.OverviewProblem;
 
 namespace RaftMQ.Broker.Status;

@@ -1,9 +1,3 @@
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Streams;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Capacity;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>The sums and the problems of all queues at one moment, by virtual host.</summary>

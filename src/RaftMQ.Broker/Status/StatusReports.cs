@@ -1,9 +1,3 @@
-using System.Globalization;
-using System.Text.Json;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-
 namespace RaftMQ.Broker.Status;
 
 /// <summary>Converts a <see cref="NodeStatus"/> to the records that clients see.</summary>

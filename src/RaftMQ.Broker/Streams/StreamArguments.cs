@@ -1,7 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Broker.Streams;
 
 /// <summary>What a consumer of a stream asks for, in the arguments of <c>basic.consume</c>.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Broker.Consumers;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Broker.Streams;
 
 /// <summary>

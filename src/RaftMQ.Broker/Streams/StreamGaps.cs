@@ -1,7 +1,3 @@
-using System.Diagnostics.Metrics;
-using RaftMQ.Node;
-using RaftMQ.Node.Telemetry;
-
 namespace RaftMQ.Broker.Streams;
 
 /// <summary>Counts the messages that left a stream before a reader of this node had read them. Thread-safe.</summary>

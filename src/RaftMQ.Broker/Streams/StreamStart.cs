@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Broker.Streams;
 
 /// <summary>Where a reader begins in a stream. The default value begins with the next published message.</summary>

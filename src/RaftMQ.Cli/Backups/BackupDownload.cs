@@ -1,12 +1,3 @@
-using System.Net;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Logging;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>

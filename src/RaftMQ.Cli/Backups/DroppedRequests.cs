@@ -1,10 +1,5 @@
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Results;
-using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Cli.Backups;
 

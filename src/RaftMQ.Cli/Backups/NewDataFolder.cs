@@ -1,7 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>

@@ -1,18 +1,4 @@
-using System.CommandLine;
-using System.Globalization;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
 using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Cli.Backups;
 

@@ -1,17 +1,3 @@
-using System.CommandLine;
-using System.Security.Cryptography;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary><c>raftmq restore</c>: creates a new cluster of one node from a backup, in an empty folder.</summary>

@@ -1,6 +1,3 @@
-using System.Runtime.InteropServices;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>

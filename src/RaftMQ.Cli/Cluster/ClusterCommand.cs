@@ -1,8 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Cluster;
 
 /// <summary>

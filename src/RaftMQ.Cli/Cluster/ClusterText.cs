@@ -1,8 +1,3 @@
-using System.Globalization;
-using System.Text;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Cluster;
 
 /// <summary>Describes the members of a cluster.</summary>

@@ -1,10 +1,3 @@
-using System.CommandLine;
-using System.CommandLine.Parsing;
-using System.Globalization;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Server.Configuration;
-
 namespace RaftMQ.Cli.Cluster;
 
 /// <summary><c>--set NAME=VALUE</c> of the commands that change limits. The cluster checks names and values.</summary>

@@ -1,9 +1,3 @@
-using System.CommandLine;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
 using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Cli.Definitions;

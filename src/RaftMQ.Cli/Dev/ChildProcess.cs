@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Cli.Dev;
 

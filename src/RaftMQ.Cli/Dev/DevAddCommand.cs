@@ -1,9 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Broker;
-using RaftMQ.Client.Login;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Logging;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary><c>raftmq dev</c>: runs a whole cluster on this machine. Each node is a process of a supervisor.</summary>

@@ -1,8 +1,4 @@
-using System.Net;
 using System.Net.Sockets;
-using System.Text.Json.Serialization;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Dev;
 

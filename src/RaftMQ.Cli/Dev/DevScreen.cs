@@ -1,7 +1,4 @@
-using System.Text;
-using RaftMQ.Broker;
 using RaftMQ.Http.WebConsole;
-using RaftMQ.Server;
 
 namespace RaftMQ.Cli.Dev;
 

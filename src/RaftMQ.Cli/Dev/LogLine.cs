@@ -1,5 +1,3 @@
-using RaftMQ.Node;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>Parses a text log line of a node: time, level, message (<see cref="Server.Logging.TextLineFormatter"/>).</summary>

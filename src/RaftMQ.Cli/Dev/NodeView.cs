@@ -1,6 +1,3 @@
-using System.Net;
-using System.Text.Json;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>The role and the term of a node, as the node itself reports them.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.Runtime.InteropServices;
-using RaftMQ.Server.Hosting;
-
 namespace RaftMQ.Cli.Dev;
 
 /// <summary>

@@ -1,12 +1,5 @@
-using System.Globalization;
-using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using System.Text.Json;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Contracts;
-using RaftMQ.Server;
-using RaftMQ.Server.Hosting;
 
 namespace RaftMQ.Cli.Image;
 

@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Image;
 
 /// <summary><c>rabbitmq-plugins</c>. RaftMQ has no plugins: a feature is either built in or missing.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Image;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Image;
 
 /// <summary>A command line of one of RabbitMQ's programs. Options may stand before and after the subcommand.</summary>

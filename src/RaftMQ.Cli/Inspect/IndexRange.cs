@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>The entries to list: <c>5</c>, <c>5..9</c>, <c>5..</c> or <c>..9</c>.</summary>

@@ -1,13 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Logging;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Inspection;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>

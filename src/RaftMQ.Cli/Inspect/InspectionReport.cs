@@ -1,13 +1,3 @@
-using System.Globalization;
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Server.Logging;
-using RaftMQ.Storage.Inspection;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using System.Globalization;
-using RaftMQ.Broker;
-using RaftMQ.Consensus;
-using RaftMQ.Server.Logging;
-using RaftMQ.Storage.Inspection;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>Prints an inspection as a short report.</summary>

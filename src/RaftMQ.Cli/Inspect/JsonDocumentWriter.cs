@@ -1,9 +1,3 @@
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Inspection;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>

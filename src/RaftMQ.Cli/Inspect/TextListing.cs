@@ -1,8 +1,3 @@
-using System.Globalization;
-using RaftMQ.Consensus;
-using RaftMQ.Server.Logging;
-using RaftMQ.Storage.Inspection;
-
 namespace RaftMQ.Cli.Inspect;
 
 /// <summary>

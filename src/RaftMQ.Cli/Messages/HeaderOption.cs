@@ -1,9 +1,3 @@
-using System.CommandLine;
-using System.CommandLine.Parsing;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Client;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using System.CommandLine;
-using System.Text;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary><c>raftmq message</c>: works with one message that <c>raftmq peek</c> has shown.</summary>

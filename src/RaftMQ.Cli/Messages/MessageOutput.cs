@@ -1,9 +1,4 @@
-using System.Runtime.InteropServices;
-using System.Text;
-using System.Text.Json;
 using Microsoft.Win32.SafeHandles;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 

@@ -1,7 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>

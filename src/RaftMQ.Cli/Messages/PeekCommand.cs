@@ -1,12 +1,3 @@
-using System.CommandLine;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary><c>raftmq peek</c>: shows messages and changes nothing.</summary>

@@ -1,13 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary><c>raftmq publish</c>: publishes a text, a file, or each line of a file.</summary>

@@ -1,8 +1,3 @@
-using System.CommandLine;
-using System.Text;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>Where messages come from: the command line, a file, or standard input.</summary>

@@ -1,8 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>Where a message goes: <c>QUEUE [BODY]</c>, or <c>--exchange NAME --routing-key KEY [BODY]</c>.</summary>

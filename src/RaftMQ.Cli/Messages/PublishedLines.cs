@@ -1,6 +1,3 @@
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>

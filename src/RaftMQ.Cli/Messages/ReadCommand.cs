@@ -1,9 +1,4 @@
-using System.CommandLine;
-using System.Globalization;
-using System.Text.Json.Nodes;
 using RaftMQ.Broker.Streams;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Messages;
 

@@ -1,9 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary><c>raftmq receive</c>: writes messages to standard output, and accepts them.</summary>

@@ -1,10 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>

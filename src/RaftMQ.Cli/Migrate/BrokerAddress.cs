@@ -1,7 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>What the command line says about one broker. No URL in here has a login, so messages may show them.</summary>

@@ -1,8 +1,3 @@
-using System.Text;
-using System.Text.Json.Nodes;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>

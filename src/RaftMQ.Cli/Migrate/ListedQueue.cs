@@ -1,5 +1,3 @@
-using System.Text.Json.Nodes;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>A queue as the management API of the source lists it. The counts of RabbitMQ are some seconds old.</summary>

@@ -1,8 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary><c>raftmq migrate</c>: moves definitions and messages from RabbitMQ or from another RaftMQ cluster.</summary>

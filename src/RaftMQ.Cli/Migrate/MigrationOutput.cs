@@ -1,10 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Definitions;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>The result of a run, as <c>--json</c> prints it.</summary>

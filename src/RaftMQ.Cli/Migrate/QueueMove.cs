@@ -1,5 +1,4 @@
 using RabbitMQ.Client;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Migrate;
 

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using System.Threading.Channels;
 using RabbitMQ.Client;
 using RabbitMQ.Client.Exceptions;
@@ -140,7 +138,7 @@ internal sealed class TargetQueue : IAsyncDisposable
         byte[] queue = Encoding.UTF8.GetBytes(_name);
         string exchange = ExchangePrefix
             + (ExchangePrefix.Length + queue.Length <= byte.MaxValue ? _name : Convert.ToHexStringLower(SHA256.HashData(queue)));
-        await _channel.ExchangeDeclareAsync(exchange, ExchangeType.Fanout, durable: true, autoDelete: true);
+        await _channel.ExchangeDeclareAsync(exchange, RabbitMQ.Client.ExchangeType.Fanout, durable: true, autoDelete: true);
         await _channel.QueueBindAsync(_name, exchange, "");
         return exchange;
     }

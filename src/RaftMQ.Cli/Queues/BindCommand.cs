@@ -1,10 +1,3 @@
-using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Cli.Messages;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary><c>raftmq bind</c>: adds or removes a binding, which routes messages from an exchange to a queue.</summary>

@@ -1,11 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary><c>raftmq exchange</c>: creates, shows and deletes exchanges.</summary>

@@ -1,10 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker.Status;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary>

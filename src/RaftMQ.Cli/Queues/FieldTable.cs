@@ -1,7 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary><c>raftmq queue offsets</c>: where the named readers of a stream continue.</summary>

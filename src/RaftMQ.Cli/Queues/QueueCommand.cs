@@ -1,11 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary><c>raftmq queue</c>: creates, shows, changes and removes queues.</summary>

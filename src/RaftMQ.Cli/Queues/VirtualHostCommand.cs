@@ -1,10 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Broker;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Queues;
 
 /// <summary><c>raftmq vhost</c>: creates, lists, limits and deletes virtual hosts.</summary>

@@ -1,7 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Client.Login;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>

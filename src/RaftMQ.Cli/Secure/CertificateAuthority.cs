@@ -1,7 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Broker.Security;
 using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Cli.Secure;

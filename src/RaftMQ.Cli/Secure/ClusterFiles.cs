@@ -1,9 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Client.Login;
-using RaftMQ.Consensus;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>

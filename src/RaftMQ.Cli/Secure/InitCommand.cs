@@ -1,11 +1,3 @@
-using System.CommandLine;
-using System.Security.Cryptography;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker.Security;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>

@@ -1,8 +1,5 @@
-using System.CommandLine;
 using System.ComponentModel;
 using System.Diagnostics;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Cli.Secure;
 

@@ -1,11 +1,3 @@
-using System.CommandLine;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Broker.Security;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary><c>raftmq secure node</c> and <c>raftmq secure client</c>: create or renew one certificate.</summary>

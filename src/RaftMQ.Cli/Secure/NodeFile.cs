@@ -1,8 +1,3 @@
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>The file <c>node.json</c> of one node. Commands change only its keys <c>members</c> and <c>join</c>.</summary>

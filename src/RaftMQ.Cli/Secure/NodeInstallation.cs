@@ -1,11 +1,6 @@
-using System.Net;
 using System.Net.NetworkInformation;
 using System.Runtime.Versioning;
-using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
 
 namespace RaftMQ.Cli.Secure;
 

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>Writes files that only their owner can read.</summary>

@@ -1,8 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Client.Login;
-using RaftMQ.Server.Security;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using System.CommandLine;
-using System.Net;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Cli.Secure;
 
 /// <summary><c>raftmq secure</c>: creates certificates. It needs no running node.</summary>

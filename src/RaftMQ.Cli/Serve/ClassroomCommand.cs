@@ -1,15 +1,4 @@
-using System.CommandLine;
-using System.Globalization;
-using System.Net;
-using RaftMQ.Broker.Security;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
 using RaftMQ.Replica;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Server.Logging;
-using RaftMQ.Transport;
 
 namespace RaftMQ.Cli.Serve;
 

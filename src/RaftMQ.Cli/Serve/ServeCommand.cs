@@ -1,13 +1,4 @@
-using System.CommandLine;
-using RaftMQ.Cli.Dev;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Server.Logging;
-using RaftMQ.Server.Security;
 using RaftMQ.Server.Telemetry;
-using RaftMQ.Transport;
 
 namespace RaftMQ.Cli.Serve;
 

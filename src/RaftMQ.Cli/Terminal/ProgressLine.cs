@@ -1,7 +1,3 @@
-using System.Globalization;
-using RaftMQ.Client.Login;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>

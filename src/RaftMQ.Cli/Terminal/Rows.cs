@@ -1,7 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Client;
-
 namespace RaftMQ.Cli.Terminal;
 
 /// <summary>Makes tables from the JSON of responses, so that tables and <c>--json</c> have the same names.</summary>

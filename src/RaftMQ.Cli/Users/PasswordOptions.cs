@@ -1,9 +1,3 @@
-using System.CommandLine;
-using System.Security.Cryptography;
-using RaftMQ.Broker.Security;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Users;
 
 /// <summary>The options that say where the new password of a user comes from.</summary>

@@ -1,9 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Contracts;
 using RaftMQ.Queues.Users;
 
 namespace RaftMQ.Cli.Users;

@@ -1,12 +1,3 @@
-using System.CommandLine;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Cli.Cluster;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Users;
 
 /// <summary><c>raftmq user</c>: adds, lists, changes and removes users.</summary>

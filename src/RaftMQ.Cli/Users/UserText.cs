@@ -1,10 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Cli.Queues;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Users;
 
 /// <summary>The output of <c>raftmq user</c> and <c>raftmq token</c>.</summary>

@@ -1,9 +1,3 @@
-using System.CommandLine;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Watching;
 
 /// <summary><c>raftmq connection</c>: lists and closes the AMQP connections of all nodes.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Watching;
 
 /// <summary>Formats the overview of the cluster for a terminal. The problems come first.</summary>

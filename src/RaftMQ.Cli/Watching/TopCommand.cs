@@ -1,10 +1,3 @@
-using System.CommandLine;
-using System.Text.Json;
-using RaftMQ.Cli.Terminal;
-using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Cli.Watching;
 
 /// <summary><c>raftmq top</c>: the overview in a terminal.</summary>

@@ -1,9 +1,3 @@
-using System.Net.Http.Headers;
-using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client.Login;
 
 /// <summary>The login of a command, and the certificate authorities that the command trusts.</summary>

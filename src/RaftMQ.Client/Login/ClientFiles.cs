@@ -1,7 +1,4 @@
-using System.Net.Security;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 

@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.Net.Http.Headers;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 

@@ -1,7 +1,4 @@
-using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Client.Login;
 

@@ -1,7 +1,3 @@
-using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Client.Login;
 
 /// <summary>Decides which certificates of nodes a command accepts, and explains a refusal.</summary>

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace RaftMQ.Client.Login;
 
 /// <summary>Asks for a password on the terminal, without echo.</summary>

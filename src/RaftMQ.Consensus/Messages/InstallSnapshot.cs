@@ -21,7 +21,7 @@ namespace RaftMQ.Consensus.Messages;
 public sealed record InstallSnapshot(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long Offset, ReadOnlyMemory<byte> Data, bool IsLast,
     ulong ReadRound, ulong Number = 0)
-    : Message(From, To, Term)
+    : RaftMessage(From, To, Term)
 {
     /// <summary>
     /// The maximum size of the data in one message, in bytes. The limit is the same on every node. It equals the maximum payload
@@ -63,4 +63,4 @@ public sealed record InstallSnapshot(
 public sealed record InstallSnapshotResponse(
     ServerId From, ServerId To, Term Term, LogPosition Snapshot, long NextOffset, bool IsInstalled, ulong ReadRound,
     bool AcceptsPublishes, ulong Number = 0, bool IsBusy = false, LogIndex KeptUpTo = default)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);

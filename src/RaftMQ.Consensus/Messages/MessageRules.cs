@@ -34,7 +34,7 @@ public static class MessageRules
     /// The cluster versions that this program supports. A configuration of a newer version is not parsed, because its format may
     /// differ. The caller must refuse that configuration.
     /// </param>
-    public static string? Broken(Message message, ClusterVersions understands)
+    public static string? Broken(RaftMessage message, ClusterVersions understands)
     {
         if (message.Term > MaxTerm)
         {

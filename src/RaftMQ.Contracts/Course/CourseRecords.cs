@@ -1,5 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>A new topic. Other fields are ignored.</summary>

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>How a definitions file is imported.</summary>

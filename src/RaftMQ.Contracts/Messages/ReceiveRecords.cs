@@ -1,6 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>How many messages to receive, and for how long.</summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>An AMQP consumer of a queue.</summary>

@@ -1,6 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>A new token, with which a program logs in as a user.</summary>

@@ -1,5 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-
 namespace RaftMQ.Contracts;
 
 /// <summary>The password and the role of a user. In a change, omitted fields keep their values.</summary>

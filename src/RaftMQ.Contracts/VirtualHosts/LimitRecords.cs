@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace RaftMQ.Contracts;
 
 // The names and ranges are those of ResourceRow in RaftMQ.Queues, and of ClusterLimits in RaftMQ.Broker.

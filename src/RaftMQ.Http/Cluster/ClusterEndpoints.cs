@@ -1,10 +1,3 @@
-using System.Globalization;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Cluster;
 
 /// <summary>The members of the cluster and its limits (<c>docs/reference/cluster.md</c>). Every change is idempotent.</summary>

@@ -1,11 +1,3 @@
-using System.Buffers;
-using System.Globalization;
-using System.IO.Pipelines;
-using System.Text;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Connections;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Globalization;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Connections;
 
 /// <summary>The AMQP connections of all nodes (<c>docs/reference/overview.md</c>).</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Connections;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Http.Connections;

@@ -1,8 +1,4 @@
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Connections;
 

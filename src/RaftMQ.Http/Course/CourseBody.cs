@@ -1,9 +1,3 @@
-using System.Text.Json;
-using System.Text.Unicode;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-
 namespace RaftMQ.Http.Course;
 
 /// <summary>

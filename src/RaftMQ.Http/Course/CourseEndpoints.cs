@@ -1,8 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Http.Course;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Course;
 
 /// <summary>Writes the responses of the course API, exactly as the assignment defines them.</summary>

@@ -1,12 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Globalization;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Messages;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Exchanges;
 
 /// <summary>The routes for bindings. A binding routes messages from an exchange to a queue or to another exchange.</summary>

@@ -1,12 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Messages;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Exchanges;
 
 /// <summary>Exchanges (<c>docs/features/exchanges.md</c>).</summary>

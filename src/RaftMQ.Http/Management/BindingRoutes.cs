@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/bindings</c>, and the bindings of a queue or an exchange.</summary>

@@ -1,8 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Http.Management.Statistics;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>The AMQP connections, channels and consumers of all nodes.</summary>

@@ -1,8 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Http.Management.Statistics;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/exchanges</c></summary>

@@ -1,8 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>RabbitMQ's health checks. A check passes with 200, and fails with 503 and a reason.</summary>

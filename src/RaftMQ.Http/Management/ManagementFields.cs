@@ -1,9 +1,3 @@
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Writes the errors of the management API in RabbitMQ's format.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Finds the virtual hosts and the queue that the path of a request names.</summary>

@@ -1,8 +1,3 @@
-using System.Buffers;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Writes the responses of the management API.</summary>

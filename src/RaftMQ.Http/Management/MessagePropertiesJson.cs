@@ -1,8 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>The properties of a message with the names that RabbitMQ gives them.</summary>

@@ -1,7 +1,4 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Management;
 

@@ -1,8 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/permissions</c> and <c>/api/topic-permissions</c>: what users may do in virtual hosts.</summary>

@@ -1,10 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/policies</c>, or with <paramref name="isOperator"/> <c>/api/operator-policies</c>.</summary>

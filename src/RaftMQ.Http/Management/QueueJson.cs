@@ -1,8 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Queues, exchanges and bindings as RabbitMQ shows them.</summary>

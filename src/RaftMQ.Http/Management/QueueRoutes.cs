@@ -1,10 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.History;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Management.Statistics;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary><c>/api/queues</c></summary>

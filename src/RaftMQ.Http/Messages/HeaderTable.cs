@@ -1,9 +1,3 @@
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>The headers of a message or of a binding, which are stored as an AMQP field table.</summary>

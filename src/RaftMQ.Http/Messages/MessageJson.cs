@@ -1,12 +1,3 @@
-using System.Buffers;
-using System.Buffers.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
-using System.Text.Unicode;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>

@@ -1,13 +1,3 @@
-using System.Buffers;
-using System.Globalization;
-using System.IO.Pipelines;
-using System.Text;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Streams messages to a client. Each method ends when its response is flushed.</summary>

@@ -1,12 +1,4 @@
-using System.Buffers.Text;
-using System.Globalization;
-using System.Text;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 using RaftMQ.Node.Telemetry;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Http.Messages;
 

@@ -1,8 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json.Serialization.Metadata;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Publishes a raw payload, one message in JSON, or a list. The handlers read the body by its media type.</summary>

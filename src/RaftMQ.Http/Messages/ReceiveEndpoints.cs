@@ -1,8 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Receives messages. <see cref="MessageWriter"/> streams them, so no record is serialized.</summary>

@@ -1,9 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Http.Messages;
 
 /// <summary>Settles received messages, alone or in a transaction with new messages.</summary>

@@ -1,7 +1,4 @@
-using Microsoft.Extensions.Primitives;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Metrics;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Metrics;
 

@@ -1,13 +1,5 @@
-using System.Text.Json.Serialization.Metadata;
-using Microsoft.AspNetCore.Http.Metadata;
-using Microsoft.AspNetCore.OpenApi;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
-using Microsoft.OpenApi;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Course;
-using RaftMQ.Http.Management;
 
 namespace RaftMQ.Http.OpenApi;
 

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace RaftMQ.Http.OpenApi;
 
 /// <summary>Serves the OpenAPI document. The document is generated only when a client first requests it.</summary>

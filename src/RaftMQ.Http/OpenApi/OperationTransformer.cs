@@ -1,12 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Reflection;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Http.Metadata;
-using Microsoft.AspNetCore.OpenApi;
-using Microsoft.OpenApi;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.OpenApi;
 
 /// <summary>

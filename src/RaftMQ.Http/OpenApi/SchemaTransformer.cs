@@ -1,12 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Globalization;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using System.Text.Json.Serialization.Metadata;
-using Microsoft.AspNetCore.OpenApi;
-using Microsoft.OpenApi;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.OpenApi;
 
 /// <summary>Adds to the schemas what ASP.NET does not infer: fields from tables, allowed words, and the rules for null.</summary>

@@ -1,9 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Management;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Logs in the client and checks the <see cref="Requirement"/> of the route, before the body is read.</summary>

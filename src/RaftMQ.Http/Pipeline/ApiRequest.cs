@@ -1,11 +1,3 @@
-using System.Globalization;
-using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.DependencyInjection;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Management;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

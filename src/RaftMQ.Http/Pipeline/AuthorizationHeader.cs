@@ -1,11 +1,3 @@
-using System.Buffers;
-using System.Buffers.Text;
-using System.Text;
-using Microsoft.Extensions.Primitives;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Reads the credentials of a request: Basic (RFC 7617) or Bearer (RFC 6750).</summary>

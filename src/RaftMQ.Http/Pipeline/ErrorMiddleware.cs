@@ -1,11 +1,6 @@
 using System.Net;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Management;
 
 namespace RaftMQ.Http.Pipeline;
 

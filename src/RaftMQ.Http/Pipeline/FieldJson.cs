@@ -1,10 +1,3 @@
-using System.Buffers;
-using System.Globalization;
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes headers, which AMQP clients may nest, as JSON.</summary>

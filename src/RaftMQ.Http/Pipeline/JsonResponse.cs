@@ -1,8 +1,3 @@
-using System.Buffers;
-using System.Buffers.Text;
-using System.IO.Pipelines;
-using System.Text.Json;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes JSON with <c>Content-Length</c>, for the routes that do not return a typed result.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Http.Connections;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

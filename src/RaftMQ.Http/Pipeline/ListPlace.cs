@@ -1,7 +1,3 @@
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Http.Features;
-using RaftMQ.Broker;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

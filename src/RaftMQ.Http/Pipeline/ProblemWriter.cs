@@ -1,8 +1,3 @@
-using System.Globalization;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Writes error responses: as RFC 9457 says, or in the form of the course API.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

@@ -1,10 +1,4 @@
-using System.Text;
-using System.Text.Unicode;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing.Patterns;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Pipeline;
 

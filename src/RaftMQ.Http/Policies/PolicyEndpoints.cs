@@ -1,11 +1,3 @@
-using System.Text.Json;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Management;
-using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Policies;
 
 /// <summary>A policy gives settings to all queues whose names match its pattern.</summary>

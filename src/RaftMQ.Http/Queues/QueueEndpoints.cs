@@ -1,12 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using System.Text.Json;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Streams;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Settings;
-
 namespace RaftMQ.Http.Queues;
 
 /// <summary>Queues, their settings and their consumers (<c>docs/reference/queues.md</c>).</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Status;
 
 /// <summary>The health, the state and the backup of this node (<c>docs/reference/node.md</c>).</summary>

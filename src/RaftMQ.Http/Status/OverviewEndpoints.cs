@@ -1,9 +1,4 @@
-using System.Buffers;
 using System.Net.ServerSentEvents;
-using System.Text.Json;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Status;
 

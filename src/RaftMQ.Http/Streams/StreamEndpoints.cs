@@ -1,11 +1,5 @@
 using System.Collections.Immutable;
-using System.ComponentModel.DataAnnotations;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
 using RaftMQ.Broker.Streams;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Messages;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Streams;
 

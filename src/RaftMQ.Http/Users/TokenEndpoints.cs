@@ -1,9 +1,3 @@
-using System.Text;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Users;
 
 /// <summary>Tokens, with which programs and browsers log in (<c>docs/reference/users.md</c>).</summary>

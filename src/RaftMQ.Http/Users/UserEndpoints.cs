@@ -1,9 +1,3 @@
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Users;
 
 /// <summary>Users and their permissions (<c>docs/reference/users.md</c>).</summary>

@@ -1,9 +1,3 @@
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.VirtualHosts;
 
 /// <summary>The limits of a virtual host and of a user, and their usage (<c>docs/features/virtual-hosts.md</c>).</summary>

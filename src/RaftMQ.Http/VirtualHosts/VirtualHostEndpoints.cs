@@ -1,9 +1,3 @@
-using System.ComponentModel.DataAnnotations;
-using Microsoft.AspNetCore.Http.HttpResults;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.VirtualHosts;
 
 /// <summary>Virtual hosts separate queues and exchanges of the same name (<c>docs/features/virtual-hosts.md</c>).</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Broker.Status;
-
 namespace RaftMQ.Http.WebConsole;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.WebConsole;
 
 /// <summary>Describes the rows of <see cref="SettingTable"/> in JSON, for the forms of the console.</summary>

@@ -1,12 +1,5 @@
-using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Node.Telemetry;
 

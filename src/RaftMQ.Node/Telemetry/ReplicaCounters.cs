@@ -1,7 +1,3 @@
-using System.Diagnostics.Metrics;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Events;
-
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>Counts changes of the leader, and snapshots.</summary>

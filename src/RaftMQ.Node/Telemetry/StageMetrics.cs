@@ -1,5 +1,3 @@
-using System.Diagnostics.Metrics;
-
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>The histograms of the duration of a publish, and of its stages.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Node.Telemetry;
 
 /// <summary>

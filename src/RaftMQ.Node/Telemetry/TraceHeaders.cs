@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Diagnostics;
 using System.Text;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Node.Telemetry;
 

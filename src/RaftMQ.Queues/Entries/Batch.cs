@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>Packs requests of one node into log entries.</summary>

@@ -1,7 +1,4 @@
-using System.Buffers.Binary;
-using System.Text;
 using System.Text.Unicode;
-using RaftMQ.Queues.Properties;
 
 namespace RaftMQ.Queues.Entries;
 

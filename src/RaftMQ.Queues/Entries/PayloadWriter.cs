@@ -1,8 +1,3 @@
-using System.Buffers.Binary;
-using System.Numerics;
-using System.Text;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Queues.Entries;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Limits;
 
 /// <summary>New values for some limits. The other limits stay as they are.</summary>

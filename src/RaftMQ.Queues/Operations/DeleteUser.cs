@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes a user, with the user's permissions and tokens.</summary>

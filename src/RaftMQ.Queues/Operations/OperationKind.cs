@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
-
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>The operations. The numbers are part of the log format.</summary>

@@ -1,10 +1,3 @@
-using System.Text;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets what a user may do in a virtual host.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Rules;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>

@@ -1,9 +1,3 @@
-using System.Buffers;
-using System.Numerics;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
-
 namespace RaftMQ.Queues;
 
 /// <summary>RabbitMQ's <c>apply-to</c>. The numbers are part of the log format.</summary>

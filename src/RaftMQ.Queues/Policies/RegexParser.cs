@@ -1,7 +1,3 @@
-using System.Buffers;
-using System.Globalization;
-using System.Text;
-
 namespace RaftMQ.Queues;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Globalization;
-
 namespace RaftMQ.Queues.Properties;
 
 /// <summary>The header <c>x-delay</c>, which a delayed exchange obeys (docs/decisions/0061).</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace RaftMQ.Queues.Properties;
 
 /// <summary>Reads AMQP's fields one after the other. Every length is checked against the remaining bytes.</summary>

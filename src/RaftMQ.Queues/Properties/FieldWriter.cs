@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using System.Text;
-
 namespace RaftMQ.Queues.Properties;
 
 /// <summary>Writes AMQP's fields.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Results;
 
 /// <summary>A message that a receive request returned, with its content.</summary>

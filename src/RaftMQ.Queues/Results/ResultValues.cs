@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.Results;
 
 /// <summary>Which value a <see cref="RequestResult"/> holds. The kind is never stored.</summary>

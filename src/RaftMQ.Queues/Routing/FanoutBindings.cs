@@ -1,5 +1,3 @@
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>The bindings of a fanout exchange. Every binding matches.</summary>

@@ -1,6 +1,3 @@
-using System.IO.Hashing;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>The bindings of a headers exchange. Each binding is compared with the message.</summary>

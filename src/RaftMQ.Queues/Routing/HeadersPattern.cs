@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>The conditions that the arguments of a binding put on the headers of a message.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>Finds the bindings of an exchange that match a message.</summary>

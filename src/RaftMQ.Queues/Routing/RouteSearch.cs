@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Routing;
 
 /// <summary>

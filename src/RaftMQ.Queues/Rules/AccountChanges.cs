@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes the operations on users, permissions and tokens.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Keeps a message away from the queues that remember its deduplication id.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes the operations on virtual hosts, limits and policies.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Makes requests idempotent: recognises a repeated request by its key.</summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Routing;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes <see cref="Publish"/>.</summary>

@@ -1,7 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>The context of the current request: its run, its budgets, its results and the queues that it changed.</summary>

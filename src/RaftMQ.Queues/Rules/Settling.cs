@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes <see cref="Settle"/>. A settle request is never refused: each receipt has its own result.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Rules;
 
 /// <summary>Executes the operations on exchanges and bindings.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
-
 namespace RaftMQ.Queues;
 
 /// <summary>The layer that has given a setting its value, from the lowest to the highest.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace RaftMQ.Queues;
 
 /// <summary>A duration as the streams of RabbitMQ write it: a number and a unit, for example <c>7D</c> or <c>90s</c>.</summary>

@@ -1,7 +1,3 @@
-using System.Text;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.Settings;
-
 namespace RaftMQ.Queues;
 
 /// <summary>The queue types and exchanges that a key or a policy can apply to.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Settings;
 
 /// <summary>Values for some settings of a queue: one layer of <see cref="SettingLayers"/>, or new overrides.</summary>

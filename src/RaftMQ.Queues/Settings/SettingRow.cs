@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace RaftMQ.Queues;
 
 /// <summary>Which value wins if an argument and a policy both set the same setting.</summary>

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using RaftMQ.Queues.Settings;
 using static RaftMQ.Queues.KeyUse;
 using static RaftMQ.Queues.KeyValues;
 

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>A captured generation of a <see cref="KeyTable"/>. A generation is a group of keys of about the same age.</summary>

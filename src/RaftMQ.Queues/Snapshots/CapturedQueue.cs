@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>A queue at one moment.</summary>

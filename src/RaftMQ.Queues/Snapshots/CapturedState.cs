@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The state at one moment: copies of all scalars, and captured collections.</summary>

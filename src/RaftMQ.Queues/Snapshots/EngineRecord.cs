@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The scalars of <see cref="EngineState"/>.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The snapshot format of a <see cref="RunInfo"/>.</summary>

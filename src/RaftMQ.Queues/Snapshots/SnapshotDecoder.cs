@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>Reads what <see cref="SnapshotEncoder"/> wrote, and rebuilds the derived state.</summary>

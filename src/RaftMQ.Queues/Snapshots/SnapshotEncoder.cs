@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.State;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Snapshots;
 
 /// <summary>The virtual hosts, exchanges, bindings and policies at one moment.</summary>

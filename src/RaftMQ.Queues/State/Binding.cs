@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>Routes messages from an exchange to a queue or to another exchange.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>The pages of all collections of an engine. At most about 4 MiB of unused pages are pooled.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Results;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>The complete state of an engine.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Routing;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>An exchange with its bindings.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>

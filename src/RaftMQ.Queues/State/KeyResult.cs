@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>

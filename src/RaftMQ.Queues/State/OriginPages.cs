@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>

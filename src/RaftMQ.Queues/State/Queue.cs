@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Snapshots;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>A queue with its settings, messages, consumers and deduplication ids.</summary>

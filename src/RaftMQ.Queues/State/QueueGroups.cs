@@ -1,6 +1,3 @@
-using System.Numerics;
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>

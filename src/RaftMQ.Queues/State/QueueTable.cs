@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>All queues, with derived indexes that find the queues with deadlines or unfinished work.</summary>

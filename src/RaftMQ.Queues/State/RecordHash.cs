@@ -1,7 +1,3 @@
-using System.IO.Hashing;
-using System.Runtime.InteropServices;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>The hash of a record that is not in a collection.</summary>

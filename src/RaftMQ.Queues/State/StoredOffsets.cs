@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>The offsets of the named readers of a stream. Immutable, so a snapshot needs no copy.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Pages;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>

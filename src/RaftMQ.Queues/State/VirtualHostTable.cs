@@ -1,8 +1,3 @@
-using System.Text;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Pages;
-using RaftMQ.Queues.Snapshots;
-
 namespace RaftMQ.Queues.State;
 
 /// <summary>The virtual hosts and their total usage. The default virtual host, /, always exists.</summary>

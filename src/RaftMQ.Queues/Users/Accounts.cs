@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using System.Globalization;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Users;
 
 /// <summary>All users, permissions and tokens at one moment. The object is immutable, so any thread may read it.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Users;
 
 /// <summary>A user, a permission, a topic permission or a token.</summary>

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.State;
-
 namespace RaftMQ.Queues.Users;
 
 /// <summary>An immutable set of records, sorted by key, with their total hash and size.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Queues.Users;
 
 /// <summary>A secret with which a program logs in as a user. Each string has at most 255 bytes.</summary>

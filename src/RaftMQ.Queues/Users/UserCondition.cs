@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Queues.Users;
 
 /// <summary>The precondition of a <see cref="SetUser"/>. The numbers are part of the log format.</summary>

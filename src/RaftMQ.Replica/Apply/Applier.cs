@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Replica.Snapshots;
-
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>

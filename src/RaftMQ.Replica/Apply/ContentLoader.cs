@@ -1,9 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Disk;
-
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Replica.Apply;
 
 /// <summary>A request that needs the payloads of messages.</summary>

@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Capacity;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

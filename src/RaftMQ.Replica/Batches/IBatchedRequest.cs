@@ -1,6 +1,3 @@
-using RaftMQ.Queues.Entries;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>A request that is sent to the leader in a batch.</summary>

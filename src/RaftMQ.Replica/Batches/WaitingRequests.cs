@@ -1,7 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Replica.Batches;
 
 /// <summary>

@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Storage;
-
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>The memory that a process may use, and how large a state fits into it (docs/decisions/0030).</summary>

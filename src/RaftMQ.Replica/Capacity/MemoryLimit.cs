@@ -1,9 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-
 namespace RaftMQ.Replica.Capacity;
 
 /// <summary>

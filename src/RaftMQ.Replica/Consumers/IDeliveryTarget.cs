@@ -1,5 +1,3 @@
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>

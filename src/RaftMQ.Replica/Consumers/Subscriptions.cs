@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Consumers;
 
 /// <summary>

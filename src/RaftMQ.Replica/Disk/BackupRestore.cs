@@ -1,15 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

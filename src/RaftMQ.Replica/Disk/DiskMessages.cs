@@ -1,7 +1,3 @@
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

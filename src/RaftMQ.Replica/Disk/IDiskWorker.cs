@@ -1,5 +1,3 @@
-using RaftMQ.Storage;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

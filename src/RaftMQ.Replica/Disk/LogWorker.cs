@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

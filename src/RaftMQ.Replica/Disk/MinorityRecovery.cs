@@ -1,12 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>The log entries whose requests a <see cref="MinorityRecovery"/> does not execute. Empty by default.</summary>

@@ -1,10 +1,4 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Events;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Scrubbing;
-using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Replica.Disk;
 

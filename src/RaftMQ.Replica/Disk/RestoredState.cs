@@ -1,13 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>The state that was restored from a snapshot. The replica continues with the entry after the snapshot.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage;
-
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>

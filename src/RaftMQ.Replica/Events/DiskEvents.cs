@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Events;
 
 /// <summary>The disk has space again. This node accepts publishes.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Events;
 
 /// <summary>This node has no data and waits until the leader of an existing cluster admits it.</summary>

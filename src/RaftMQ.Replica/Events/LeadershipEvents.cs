@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Events;
 
 /// <summary>Another node is the leader.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Events;
 
 /// <summary>A change of the members is committed.</summary>

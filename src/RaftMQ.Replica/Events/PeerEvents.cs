@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Events;
 
 /// <summary>A follower does not reply to this leader, although there is a connection.</summary>

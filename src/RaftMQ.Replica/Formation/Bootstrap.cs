@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Limits;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>

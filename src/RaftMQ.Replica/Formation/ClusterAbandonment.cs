@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Formation;
 
 /// <summary>Sends the first log entry to members without data until they have it.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Formation;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>Reports after each turn whether the leader or the members have changed, and whether this node was removed.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>Transfers leadership at the request of an operator (thesis §3.10).</summary>

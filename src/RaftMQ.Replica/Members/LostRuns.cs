@@ -1,9 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>

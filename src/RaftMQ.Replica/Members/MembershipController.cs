@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>

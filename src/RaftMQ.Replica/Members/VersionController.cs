@@ -1,10 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Replica.Requests;
-using RaftMQ.Replica.Snapshots;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>

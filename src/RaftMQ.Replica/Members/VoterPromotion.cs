@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Replica.Members;
 
 /// <summary>

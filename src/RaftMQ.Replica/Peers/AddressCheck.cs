@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

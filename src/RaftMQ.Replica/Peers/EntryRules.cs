@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Queues.Entries;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

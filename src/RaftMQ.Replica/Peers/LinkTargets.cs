@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>Decides with which nodes this node keeps a link, and which addresses it dials.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

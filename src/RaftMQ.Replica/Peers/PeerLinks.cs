@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Formation;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>The links to other nodes. Tells the parts of the replica when a link changes.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>
@@ -11,7 +7,7 @@ namespace RaftMQ.Replica.Peers;
 public abstract record PeerMessage(ServerId From, ServerId To);
 
 /// <summary>A message between the Raft cores of two nodes.</summary>
-public sealed record RaftPeerMessage(Message Message) : PeerMessage(Message.From, Message.To);
+public sealed record RaftPeerMessage(RaftMessage Message) : PeerMessage(Message.From, Message.To);
 
 /// <summary>
 /// Carries the first entry of a cluster from an initialised node to a member that may be uninitialised (docs/decisions/0016).

@@ -1,9 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Formation;
-using RaftMQ.Replica.Members;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>Checks each message from another node, and passes it to the part of the replica that handles it.</summary>
@@ -51,7 +45,7 @@ internal sealed class PeerMessageRouter(
         }
     }
 
-    private void OnRaftMessage(Message message, bool areBatchesReadable)
+    private void OnRaftMessage(RaftMessage message, bool areBatchesReadable)
     {
         string? wrong = MessageRules.Broken(message, context.Options.Understands);
         if (wrong is null && message is AppendEntries append)

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Events;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Members;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>

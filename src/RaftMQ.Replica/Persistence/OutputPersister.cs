@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Formation;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>
@@ -24,7 +16,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
     private readonly StalledDiskCheck _stalledDisk = new(context, capacity);
     private readonly Queue<PendingWrite> _writes = new();
-    private readonly Queue<(ulong WriteId, Message Message)> _messages = new();
+    private readonly Queue<(ulong WriteId, RaftMessage Message)> _messages = new();
     private ulong _lastWrite;
     private LogIndex _releasedUpTo;
 
@@ -58,7 +50,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
             context.Ports.AskDisk(new LogWrite(_lastWrite, records, bootstrap.TakeClusterToPersist()));
         }
 
-        foreach (Message message in output.SendAfterPersist)
+        foreach (RaftMessage message in output.SendAfterPersist)
         {
             SendAfterPersist(message);
         }
@@ -69,7 +61,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     /// durable. A peer takes any message as proof that this server has that entry, and would not resend the entry if a crash lost
     /// it.
     /// </summary>
-    public void Send(Message message)
+    public void Send(RaftMessage message)
     {
         if (bootstrap.IsBeingStored)
         {
@@ -102,7 +94,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
         Invariant.Require(last is not null, "the disk completes writes in order, and each once");
         context.WritingSinceMs = Oldest?.GivenMs;
         _truncation = _truncation?.WriteId > write ? _truncation : null;
-        while (_messages.TryPeek(out (ulong WriteId, Message Message) waiting) && waiting.WriteId <= write)
+        while (_messages.TryPeek(out (ulong WriteId, RaftMessage Message) waiting) && waiting.WriteId <= write)
         {
             _messages.Dequeue();
             context.Ports.Send(new RaftPeerMessage(waiting.Message));
@@ -125,7 +117,7 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
 
     private void ReleaseLog() => context.Core.CompactLog(LogIndex.Min(_releasedUpTo, context.Core.DurableIndex));
 
-    private void SendAfterPersist(Message message)
+    private void SendAfterPersist(RaftMessage message)
     {
         if (_writes.Count == 0)
         {

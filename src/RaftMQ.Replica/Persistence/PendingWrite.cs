@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>A write that the disk was given, and that is not durable yet.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Events;
-
 namespace RaftMQ.Replica.Persistence;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>Why a change of the cluster is not possible. The broker turns the refusal into a message for the user.</summary>

@@ -1,12 +1,4 @@
 using System.Runtime.InteropServices;
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Consumers;
 
 namespace RaftMQ.Replica.Requests;
 

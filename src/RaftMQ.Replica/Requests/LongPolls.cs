@@ -1,7 +1,4 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
 using RaftMQ.Queues.Settings;
-using RaftMQ.Replica.Batches;
 
 namespace RaftMQ.Replica.Requests;
 

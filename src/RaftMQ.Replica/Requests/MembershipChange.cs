@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>A change of the members that an operator requests.</summary>

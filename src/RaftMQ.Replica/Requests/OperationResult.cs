@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Operations;
-using RaftMQ.Queues.Results;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>The result of a request to the queues.</summary>

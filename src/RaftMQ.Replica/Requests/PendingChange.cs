@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>How a change of the cluster ended.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Apply;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>

@@ -1,9 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues.Results;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Batches;
-using RaftMQ.Replica.Consumers;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>The stage that a request to the queues has reached.</summary>

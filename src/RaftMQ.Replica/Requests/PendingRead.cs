@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Replica.Requests;
 
 /// <summary>A read of the queues, independent of the type of its result.</summary>

@@ -1,7 +1,4 @@
 using System.Text;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Replica.Requests;
 
@@ -27,7 +24,7 @@ public readonly record struct QueueRequest
     public RequestClient Client { get; init; }
 
     /// <summary>The earlier publishes that the request must not overtake; null for none.</summary>
-    public PublishChain? Chain { get; init; }
+    public PublishFence? Chain { get; init; }
 
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Replica.Requests;
-
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>

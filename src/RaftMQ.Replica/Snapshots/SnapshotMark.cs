@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>The values of the log's size counters when a snapshot was taken, or now. Two marks can be compared.</summary>

@@ -1,11 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Replica.Apply;
-using RaftMQ.Replica.Capacity;
-using RaftMQ.Replica.Disk;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Replica.Snapshots;
 
 /// <summary>

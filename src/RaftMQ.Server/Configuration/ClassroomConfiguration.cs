@@ -1,10 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Http.Pipeline;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>Finds unknown keys. Without this check, a limit with a typing error would silently have its default value.</summary>

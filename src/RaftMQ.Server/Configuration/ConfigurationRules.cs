@@ -1,6 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>Rules that concern several keys of the configuration.</summary>

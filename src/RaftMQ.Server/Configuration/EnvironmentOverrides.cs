@@ -1,5 +1,4 @@
 using System.Collections;
-using RaftMQ.Client.Login;
 
 namespace RaftMQ.Server.Configuration;
 

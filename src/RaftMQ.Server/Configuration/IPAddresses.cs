@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>Reads IP addresses strictly. The framework alone would read <c>10.1</c> as <c>10.0.0.1</c>.</summary>

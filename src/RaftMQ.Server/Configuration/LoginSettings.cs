@@ -1,5 +1,3 @@
-using RaftMQ.Broker.Security;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>The keys of the configuration that concern logins.</summary>

@@ -1,9 +1,3 @@
-using System.Globalization;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Consensus;
-using RaftMQ.Http.Pipeline;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>The setting <c>members</c>.</summary>

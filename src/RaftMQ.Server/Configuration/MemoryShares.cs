@@ -1,13 +1,4 @@
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Consensus;
-using RaftMQ.Http.Connections;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
-using RaftMQ.Replica;
 using RaftMQ.Replica.Capacity;
-using RaftMQ.Server.Hosting;
-using RaftMQ.Storage.Wal;
 
 namespace RaftMQ.Server.Configuration;
 

@@ -1,11 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Consensus;
-using RaftMQ.Http.Connections;
-using RaftMQ.Node;
-using RaftMQ.Replica;
 
 namespace RaftMQ.Server.Configuration;
 

@@ -1,10 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Pipeline;
-using RaftMQ.Queues.Users;
-using RaftMQ.Server.Configuration.RabbitMq;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>A valid configuration and its warnings.</summary>

@@ -1,7 +1,3 @@
-using System.Net;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using System.Globalization;
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Http.Pipeline;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>A key of the configuration.</summary>

@@ -1,11 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Consensus;
-using RaftMQ.Http.Connections;
-using RaftMQ.Node;
-using RaftMQ.Queues;
-using RaftMQ.Replica;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>

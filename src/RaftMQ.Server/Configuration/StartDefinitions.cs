@@ -1,6 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Server.Configuration;
 
 /// <summary>The definitions that a node imports at every start.</summary>

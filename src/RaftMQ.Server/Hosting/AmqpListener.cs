@@ -1,12 +1,4 @@
-using System.IO.Pipelines;
-using System.Net.Security;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using RaftMQ.Amqp;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
 
 namespace RaftMQ.Server.Hosting;
 

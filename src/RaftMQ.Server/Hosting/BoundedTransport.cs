@@ -1,8 +1,3 @@
-using System.IO.Pipelines;
-using System.Net;
-using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Http.Features;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

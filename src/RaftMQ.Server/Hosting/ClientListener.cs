@@ -1,13 +1,7 @@
 using System.Diagnostics;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using RaftMQ.Contracts;
-using RaftMQ.Http;
-using RaftMQ.Http.Connections;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 

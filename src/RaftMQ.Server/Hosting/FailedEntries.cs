@@ -1,8 +1,4 @@
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Replica.Apply;
-using RaftMQ.Server.Logging;
 
 namespace RaftMQ.Server.Hosting;
 

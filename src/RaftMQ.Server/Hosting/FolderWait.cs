@@ -1,6 +1,3 @@
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

@@ -1,10 +1,4 @@
-using System.Net.Security;
-using System.Text;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-using RaftMQ.Server.Security;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,13 +1,5 @@
-using System.Security.Cryptography.X509Certificates;
 using RaftMQ.Client;
-using RaftMQ.Client.Login;
-using RaftMQ.Consensus;
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Storage;
-using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
-using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,11 +1,6 @@
-using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,9 +1,4 @@
-using System.Net;
-using System.Net.Sockets;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Hosting;
 

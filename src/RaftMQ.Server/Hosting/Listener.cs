@@ -1,6 +1,3 @@
-using System.Net;
-using RaftMQ.Server.Configuration;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>A port for clients: its protocol, its address, and whether it uses TLS.</summary>

@@ -1,18 +1,3 @@
-using System.Net.Sockets;
-using RaftMQ.Amqp;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Http;
-using RaftMQ.Http.Connections;
-using RaftMQ.Node;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Logging;
-using RaftMQ.Server.Security;
-using RaftMQ.Server.Telemetry;
-using RaftMQ.Storage.Files;
-using RaftMQ.Transport;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

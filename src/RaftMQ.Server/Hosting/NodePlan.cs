@@ -1,14 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
-using RaftMQ.Amqp.Connections;
-using RaftMQ.Broker.Security;
-using RaftMQ.Broker.Status;
-using RaftMQ.Http.Connections;
-using RaftMQ.Node;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
-using RaftMQ.Server.Telemetry;
-using RaftMQ.Transport;
 
 namespace RaftMQ.Server.Hosting;
 

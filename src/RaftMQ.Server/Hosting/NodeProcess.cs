@@ -1,7 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Node;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

@@ -1,7 +1,4 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 using RaftMQ.Http.Management;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,7 +1,3 @@
-using System.Globalization;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

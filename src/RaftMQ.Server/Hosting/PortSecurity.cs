@@ -1,10 +1,3 @@
-using System.Net;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Node.Connections;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
-using RaftMQ.Transport;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>What all client ports share: TLS, the PROXY protocol, and the connection limit for each remote address.</summary>

@@ -1,9 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
-using Microsoft.AspNetCore.Http.Features;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Server.Hosting;
 

@@ -1,12 +1,4 @@
-using System.Buffers;
 using System.Buffers.Binary;
-using System.Globalization;
-using System.IO.Pipelines;
-using System.Net;
-using System.Text;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Node.Connections;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Hosting;
 

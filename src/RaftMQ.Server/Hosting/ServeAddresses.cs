@@ -1,8 +1,3 @@
-using System.Net;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>The listen addresses of a node of <c>raftmq serve</c>.</summary>

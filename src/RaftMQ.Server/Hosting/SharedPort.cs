@@ -1,10 +1,3 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using System.Net;
-using Microsoft.AspNetCore.Connections;
-using RaftMQ.Http.Connections;
-using RaftMQ.Transport;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

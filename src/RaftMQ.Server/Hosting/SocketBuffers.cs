@@ -1,6 +1,3 @@
-using System.Buffers;
-using Microsoft.AspNetCore.Connections;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Contracts;
-using RaftMQ.Server.Configuration;
-using RaftMQ.Server.Security;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>

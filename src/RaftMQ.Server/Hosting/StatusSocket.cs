@@ -1,8 +1,4 @@
-using System.Net.Sockets;
-using System.Text.Json;
 using System.Text.Json.Serialization;
-using RaftMQ.Broker.Status;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Server.Hosting;
 

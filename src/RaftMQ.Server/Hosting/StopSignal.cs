@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>A request to stop the node.</summary>

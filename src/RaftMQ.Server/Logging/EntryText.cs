@@ -1,10 +1,4 @@
-using System.Globalization;
-using System.Text;
 using System.Text.Encodings.Web;
-using System.Text.Json;
-using RaftMQ.Consensus;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
 
 namespace RaftMQ.Server.Logging;

@@ -1,6 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Logging.Console;
-
 namespace RaftMQ.Server.Logging;
 
 /// <summary>The logs of the program. They go to standard error, because standard output is for the result of a command.</summary>

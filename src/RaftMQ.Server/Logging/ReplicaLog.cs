@@ -1,5 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Consensus;
 using RaftMQ.Replica.Events;
 
 namespace RaftMQ.Server.Logging;

@@ -1,4 +1,3 @@
-using RaftMQ.Consensus;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Server.Logging;

@@ -1,7 +1,3 @@
-using System.Globalization;
-using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Logging.Console;
-
 namespace RaftMQ.Server.Logging;
 
 /// <summary>Log lines as text: <c>12:00:01 info  became leader of term 3</c>. On a terminal the level has a colour.</summary>

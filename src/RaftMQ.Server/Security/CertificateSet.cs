@@ -1,9 +1,3 @@
-using System.Net.Security;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Broker.Security;
-using RaftMQ.Transport.Tls;
-
 namespace RaftMQ.Server.Security;
 
 /// <summary>The checked contents of a TLS folder.</summary>

@@ -1,15 +1,6 @@
-using System.Buffers;
-using System.IO.Pipelines;
-using System.Net;
-using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using RaftMQ.Broker.Security;
-using RaftMQ.Node.Connections;
-using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Server.Security;
 

@@ -1,7 +1,4 @@
 using System.Diagnostics.Metrics;
-using RaftMQ.Broker.Security;
-using RaftMQ.Contracts;
-using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Server.Security;
 

@@ -1,12 +1,7 @@
-using System.Runtime.CompilerServices;
 using System.Text.Encodings.Web;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.JwtBearer;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
-using RaftMQ.Broker.Security;
-using RaftMQ.Node.Connections;
-using RaftMQ.Server.Configuration;
 
 namespace RaftMQ.Server.Security;
 

@@ -1,7 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using RaftMQ.Client.Login;
-
 namespace RaftMQ.Server.Security;
 
 /// <summary>Reads and writes certificates and keys as text (RFC 7468).</summary>

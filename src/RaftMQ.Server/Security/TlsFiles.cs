@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Server.Security;
 
 /// <summary>The contents of the files in a TLS folder. The file names are those of a Kubernetes TLS secret.</summary>

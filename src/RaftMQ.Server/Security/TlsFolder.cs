@@ -1,6 +1,3 @@
-using System.Security.Cryptography;
-using RaftMQ.Broker;
-
 namespace RaftMQ.Server.Security;
 
 /// <summary>

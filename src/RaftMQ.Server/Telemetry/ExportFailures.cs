@@ -1,5 +1,4 @@
 using System.Diagnostics.Tracing;
-using RaftMQ.Node.Connections;
 
 namespace RaftMQ.Server.Telemetry;
 

@@ -1,9 +1,7 @@
-using System.Runtime.CompilerServices;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
-using RaftMQ.Consensus;
 using RaftMQ.Node.Telemetry;
 
 namespace RaftMQ.Server.Telemetry;

@@ -1,6 +1,3 @@
-using System.Globalization;
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>

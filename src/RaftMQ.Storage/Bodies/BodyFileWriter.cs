@@ -1,6 +1,3 @@
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>A live part of an entry, packed into 7 bytes because there may be millions of parts.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Bodies;
 
 /// <summary>

@@ -1,11 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Checksums;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Identity;
 
 /// <summary>The node to which a data folder belongs (docs/decisions/0002).</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>Reads the entries that contain configurations.</summary>

@@ -1,10 +1,3 @@
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>

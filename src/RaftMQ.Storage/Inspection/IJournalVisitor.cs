@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>Receives the records of a log in order during an inspection.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>The kind of a body file.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>A summary of a log, up to its end or to the first damage.</summary>

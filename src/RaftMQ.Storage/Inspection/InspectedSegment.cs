@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>A segment of the log.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>

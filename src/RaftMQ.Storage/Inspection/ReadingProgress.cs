@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>

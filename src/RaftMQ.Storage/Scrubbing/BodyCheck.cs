@@ -1,8 +1,3 @@
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Scrubbing;
 
 /// <summary>Checks one file in several steps. The file may be deleted between two steps.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>

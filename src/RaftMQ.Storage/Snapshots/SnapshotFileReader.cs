@@ -1,8 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Checksums;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>

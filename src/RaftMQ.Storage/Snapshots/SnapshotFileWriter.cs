@@ -1,7 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Storage.Checksums;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>The metadata of a snapshot (§7).</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>The rules for a log and the snapshots in the same folder (FORMAT.md), shared by recovery and inspection.</summary>

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>The format of a backup: a short header, then a snapshot with its bodies in the transfer format (FORMAT.md).</summary>

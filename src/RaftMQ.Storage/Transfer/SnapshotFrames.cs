@@ -1,9 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>Lazily creates the frames of a snapshot and its bodies, for transfers and backups (FORMAT.md).</summary>

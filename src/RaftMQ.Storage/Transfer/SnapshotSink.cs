@@ -1,10 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Bodies;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>

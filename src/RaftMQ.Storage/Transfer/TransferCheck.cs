@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>Checks that the stream of a snapshot is complete and valid, without storing the stream.</summary>

@@ -1,8 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Checksums;
-using RaftMQ.Storage.Wal;
-
 namespace RaftMQ.Storage.Transfer;
 
 /// <summary>The type of a frame. The values are part of the format.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>Reads a file through a buffer, so that not every record needs a read of the disk.</summary>

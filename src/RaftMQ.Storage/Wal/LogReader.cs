@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>

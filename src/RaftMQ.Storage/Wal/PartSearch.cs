@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Checksums;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>

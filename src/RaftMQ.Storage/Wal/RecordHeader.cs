@@ -1,8 +1,3 @@
-using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Checksums;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>The type of a record in the log. The values are part of the file format.</summary>

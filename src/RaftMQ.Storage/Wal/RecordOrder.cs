@@ -1,6 +1,3 @@
-using System.Runtime.CompilerServices;
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Storage.Checksums;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>The first 64 bytes of a segment (FORMAT.md).</summary>

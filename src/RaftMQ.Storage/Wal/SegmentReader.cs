@@ -1,6 +1,3 @@
-using System.Runtime.CompilerServices;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>

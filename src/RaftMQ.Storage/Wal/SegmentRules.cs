@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>A damaged or unexpected place in a file.</summary>

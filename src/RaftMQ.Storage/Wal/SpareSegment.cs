@@ -1,5 +1,3 @@
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>A file of the size of a segment whose blocks are all written. It contains zeros or old data.</summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>The sizes of the log's segments, buffers and caches.</summary>

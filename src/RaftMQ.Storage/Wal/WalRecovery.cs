@@ -1,7 +1,3 @@
-using System.Runtime.CompilerServices;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>

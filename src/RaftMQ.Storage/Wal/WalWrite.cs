@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>Records that are written together, in this order: hard state, truncation, entries.</summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Files;
-using RaftMQ.Storage.Snapshots;
-using RaftMQ.Storage.Transfer;
-
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>The methods for callers that use the log and its writer from the same thread.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>

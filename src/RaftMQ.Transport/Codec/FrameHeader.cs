@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
 using RaftMQ.Storage.Checksums;
 
 namespace RaftMQ.Transport.Codec;

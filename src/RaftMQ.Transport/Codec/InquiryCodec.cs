@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>Encodes <see cref="Inquiry"/>.</summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-using RaftMQ.Node;
-using RaftMQ.Replica.Peers;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>
@@ -104,7 +99,7 @@ internal static class PeerMessageCodec
         }
     }
 
-    private static void WriteFields(ref WireWriter writer, Message message)
+    private static void WriteFields(ref WireWriter writer, RaftMessage message)
     {
         switch (message)
         {

@@ -1,5 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
 using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Transport.Codec;

@@ -1,6 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Consensus.Messages;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>Encodes the messages of elections and leadership transfers.</summary>

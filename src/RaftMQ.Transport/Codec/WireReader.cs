@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Consensus;
-
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>Writes fields in sequence, little-endian. The caller calculates the size; a wrong size causes an exception.</summary>

@@ -1,8 +1,4 @@
 using System.Text;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Codec;
 
 namespace RaftMQ.Transport.Handshakes;
 

@@ -1,7 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>

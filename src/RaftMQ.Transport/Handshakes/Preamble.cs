@@ -1,6 +1,3 @@
-using System.Buffers.Binary;
-using RaftMQ.Transport.Codec;
-
 namespace RaftMQ.Transport.Handshakes;
 
 /// <summary>

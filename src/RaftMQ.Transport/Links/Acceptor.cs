@@ -1,10 +1,3 @@
-using System.Net;
-using RaftMQ.Consensus;
-using RaftMQ.Node.Connections;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Codec;
-using RaftMQ.Transport.Handshakes;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>Handles incoming connections: checks the handshake, accepts or refuses the node, and delivers its messages.</summary>

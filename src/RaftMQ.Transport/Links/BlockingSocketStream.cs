@@ -1,5 +1,3 @@
-using System.Net.Sockets;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

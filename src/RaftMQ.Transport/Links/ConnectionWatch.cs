@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

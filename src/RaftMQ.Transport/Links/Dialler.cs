@@ -1,10 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-using RaftMQ.Node;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Codec;
-using RaftMQ.Transport.Handshakes;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Node;
-using RaftMQ.Transport.Codec;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

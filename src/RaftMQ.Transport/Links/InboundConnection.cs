@@ -1,10 +1,3 @@
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Codec;
-using RaftMQ.Transport.Handshakes;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>Receives the peer's messages on a connection that the peer opened. Exists only after the handshake.</summary>

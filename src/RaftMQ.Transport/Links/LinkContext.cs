@@ -1,8 +1,3 @@
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Storage.Identity;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>The state that all links of a network share.</summary>

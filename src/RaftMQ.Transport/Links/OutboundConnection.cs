@@ -1,10 +1,3 @@
-using System.Net.Security;
-using RaftMQ.Node;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Storage.Identity;
-using RaftMQ.Transport.Codec;
-using RaftMQ.Transport.Handshakes;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

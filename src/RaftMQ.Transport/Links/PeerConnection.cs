@@ -1,10 +1,4 @@
-using System.Net;
-using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
-using RaftMQ.Transport.Codec;
-using RaftMQ.Transport.Handshakes;
-using RaftMQ.Transport.Tls;
 
 namespace RaftMQ.Transport.Links;
 

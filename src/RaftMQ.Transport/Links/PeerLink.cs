@@ -1,8 +1,3 @@
-using System.Net;
-using RaftMQ.Consensus;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Transport.Handshakes;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

@@ -1,8 +1,3 @@
-using System.Collections.Concurrent;
-using System.Net;
-using System.Net.Sockets;
-using Microsoft.Extensions.Logging;
-
 namespace RaftMQ.Transport.Links;
 
 /// <summary>

@@ -1,8 +1,4 @@
 using System.Threading.Tasks.Sources;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
-using RaftMQ.Replica.Peers;
-using RaftMQ.Transport.Codec;
 
 namespace RaftMQ.Transport.Links;
 

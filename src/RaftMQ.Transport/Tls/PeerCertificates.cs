@@ -1,5 +1,3 @@
-using System.Net.Security;
-
 namespace RaftMQ.Transport.Tls;
 
 /// <summary>The certificate that a node presents to its peers, and the requirements for the peers' certificates.</summary>

@@ -99,8 +99,8 @@ public sealed class FullDiskTests
                 Replica = options.Replica with { SnapshotLogBytes = 1024 * 1024 },
             });
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
-        var chain = new PublishChain(0);
-        async Task<RequestOutcome> PublishAsync(int bytes, PublishChain after) => (await cluster.QueuesOf(1).SubmitAsync(
+        var chain = new PublishFence(0);
+        async Task<RequestOutcome> PublishAsync(int bytes, PublishFence after) => (await cluster.QueuesOf(1).SubmitAsync(
             QueueRequest.Of(new Publish(new MessageContent(default, "a"u8.ToArray(), new byte[bytes]))) with { Chain = after },
             default)).Outcome;
 
@@ -112,7 +112,7 @@ public sealed class FullDiskTests
         while (outcome == RequestOutcome.Replied);
 
         (outcome, await PublishAsync(1, chain)).ShouldBe((RequestOutcome.DiskFull, RequestOutcome.Overloaded));
-        (await PublishAsync(1, new PublishChain(0))).ShouldNotBe(RequestOutcome.Overloaded);
+        (await PublishAsync(1, new PublishFence(0))).ShouldNotBe(RequestOutcome.Overloaded);
     }
 
     /// <returns>The publish that is paused.</returns>

@@ -8,7 +8,7 @@ public sealed class InvalidMessageTests
 {
     private static readonly byte[] InvalidConfiguration = [1];
 
-    private static Dictionary<string, Message> Messages =>
+    private static Dictionary<string, RaftMessage> Messages =>
         new()
         {
             { "a term above the highest valid one", new TimeoutNow(S2, S1, new Term(ulong.MaxValue)) },
@@ -98,7 +98,7 @@ public sealed class InvalidMessageTests
         Server leader = CompactedTo(3, 1, 1, 1).Elected();
         Term term = leader.Core.CurrentTerm;
         LogIndex beyond = leader.Core.Log.Last.Index.Next;
-        Message[] responses =
+        RaftMessage[] responses =
         [
             new AppendEntriesResponse(S2, S1, term, true, new LogIndex(3), LogPosition.Zero, ReadRound: 1_000, true),
             new AppendEntriesResponse(S2, S1, term, true, beyond, LogPosition.Zero, 0, true),
@@ -136,7 +136,7 @@ public sealed class InvalidMessageTests
         leader.Propose();
         leader.Acknowledges(S2, 1);
 
-        Message[] sent = leader.Sent();
+        RaftMessage[] sent = leader.Sent();
 
         sent.OfType<AppendEntries>().ShouldContain(append => append.Entries.Length > 1);
         sent.ShouldAllBe(message => MessageRules.Broken(message, ClusterVersions.OfThisProgram) == null);
@@ -151,7 +151,7 @@ public sealed class InvalidMessageTests
         Server follower = WithLog(1).Receive(Installs(S2, 2, At(5, 1), 0, 0))
             .Receive(Installs(S2, 2, At(5, 1), 0, 10, isLast: true)).DiskInstalls();
 
-        Message[] sent = [.. leader.Sent(), .. follower.Sent()];
+        RaftMessage[] sent = [.. leader.Sent(), .. follower.Sent()];
 
         sent.OfType<InstallSnapshot>().Select(install => install.IsPiece).ShouldBe([false, true]);
         sent.OfType<InstallSnapshotResponse>().Count().ShouldBe(2);

@@ -485,7 +485,7 @@ public sealed class Section7_LogCompactionTests
         leader.Propose();
         leader.Core.RequestRead(new ReadId(1));
 
-        Message[] sent = leader.Ticks(HeartbeatTicks).Sent();
+        RaftMessage[] sent = leader.Ticks(HeartbeatTicks).Sent();
         sent.Where(message => message.To == S3).ShouldAllBe(message => message is InstallSnapshot);
         sent.OfType<InstallSnapshot>().Count().ShouldBe(2, "the read round does not wait for the answer to the piece");
         InstallSnapshot heartbeat = sent.OfType<InstallSnapshot>().Last();

@@ -21,9 +21,9 @@ internal sealed class Server
     public static readonly ServerId S5 = Id(5);
 
     private readonly RaftOutput _output = new();
-    private readonly List<Message> _sent = [];
-    private readonly Queue<(Term Term, LogPosition Last, List<Message> Waiting)> _disk = new();
-    private List<Message> _waitingForLast = [];
+    private readonly List<RaftMessage> _sent = [];
+    private readonly Queue<(Term Term, LogPosition Last, List<RaftMessage> Waiting)> _disk = new();
+    private List<RaftMessage> _waitingForLast = [];
 
     private Server(
         int servers, ulong[] terms, HardState state, int compacted = 0, bool isInMemory = true,
@@ -130,7 +130,7 @@ internal sealed class Server
         new(leader, S1, new Term(term), snapshot, offset,
             Enumerable.Range(0, bytes).Select(at => (byte)(offset + at)).ToArray(), isLast, round, number);
 
-    public Server Receive(Message message)
+    public Server Receive(RaftMessage message)
     {
         Core.Receive(message);
         Drain();
@@ -247,16 +247,16 @@ internal sealed class Server
     }
 
     /// <summary>Returns the messages since the last call.</summary>
-    public Message[] Sent()
+    public RaftMessage[] Sent()
     {
         Drain();
-        Message[] sent = [.. _sent];
+        RaftMessage[] sent = [.. _sent];
         _sent.Clear();
         return sent;
     }
 
     public T[] Sent<T>()
-        where T : Message => [.. Sent().OfType<T>()];
+        where T : RaftMessage => [.. Sent().OfType<T>()];
 
     /// <summary>Returns the terms of all entries. A compacted entry is a dash.</summary>
     public string Log() => string.Join(" ", Enumerable.Range(1, (int)Core.Log.Last.Index.Value)

@@ -5,10 +5,10 @@ namespace RaftMQ.Consensus.Tests.Scenarios;
 /// <summary>The servers of a scenario, the messages between them, and the trace of what happened.</summary>
 internal sealed class ScenarioCluster
 {
-    private readonly List<(Message Message, int Order)> _messages = [];
+    private readonly List<(RaftMessage Message, int Order)> _messages = [];
     private readonly HashSet<(uint, uint)> _cut = [];
     private readonly List<string> _trace = [];
-    private readonly List<(Message Message, int Order)> _delayed = [];
+    private readonly List<(RaftMessage Message, int Order)> _delayed = [];
     private readonly Dictionary<LogPosition, LogEntry[]> _configurations = [];
     private readonly LogEntry _first;
     private int _lastOrder;
@@ -67,7 +67,7 @@ internal sealed class ScenarioCluster
 
     public void Trace(string line) => _trace.Add(line);
 
-    public void Send(Message message)
+    public void Send(RaftMessage message)
     {
         bool isLost = IsCut(message.From.Node.Value, message.To.Node.Value);
         Trace($"S{message.From.Node} -> S{message.To.Node} {Describe(message)}{(isLost ? " (lost)" : string.Empty)}");
@@ -116,10 +116,10 @@ internal sealed class ScenarioCluster
         }
     }
 
-    public bool Deliver(Func<Message, bool> which)
+    public bool Deliver(Func<RaftMessage, bool> which)
     {
-        (Message Message, int Order)[] chosen = [.. _messages.Where(sent => which(sent.Message))];
-        foreach ((Message Message, int Order) sent in chosen)
+        (RaftMessage Message, int Order)[] chosen = [.. _messages.Where(sent => which(sent.Message))];
+        foreach ((RaftMessage Message, int Order) sent in chosen)
         {
             _messages.Remove(sent);
             Deliver(sent.Message);
@@ -134,7 +134,7 @@ internal sealed class ScenarioCluster
     /// <summary>Delivers or drops the message at a position. A copy may remain.</summary>
     public void DeliverAt(int at, bool isLost, bool isCopied)
     {
-        Message message = _messages[at].Message;
+        RaftMessage message = _messages[at].Message;
         if (!isCopied)
         {
             _messages.RemoveAt(at);
@@ -146,16 +146,16 @@ internal sealed class ScenarioCluster
         }
     }
 
-    public void Drop(Func<Message, bool> which) => _messages.RemoveAll(sent => which(sent.Message));
+    public void Drop(Func<RaftMessage, bool> which) => _messages.RemoveAll(sent => which(sent.Message));
 
     /// <summary>Sets messages aside until <see cref="Undelay"/> puts them after all others.</summary>
-    public void Delay(Func<Message, bool> which)
+    public void Delay(Func<RaftMessage, bool> which)
     {
         _delayed.AddRange(_messages.Where(sent => which(sent.Message)));
         Drop(which);
     }
 
-    public void Undelay(Func<Message, bool> which)
+    public void Undelay(Func<RaftMessage, bool> which)
     {
         _messages.AddRange(_delayed.Where(sent => which(sent.Message)));
         _delayed.RemoveAll(sent => which(sent.Message));
@@ -175,9 +175,9 @@ internal sealed class ScenarioCluster
         }
     }
 
-    public void Duplicate(Func<Message, bool> which)
+    public void Duplicate(Func<RaftMessage, bool> which)
     {
-        foreach ((Message message, int _) in _messages.Where(sent => which(sent.Message)).ToArray())
+        foreach ((RaftMessage message, int _) in _messages.Where(sent => which(sent.Message)).ToArray())
         {
             _messages.Add((message, ++_lastOrder));
         }
@@ -222,7 +222,7 @@ internal sealed class ScenarioCluster
         }
     }
 
-    private void Deliver(Message message)
+    private void Deliver(RaftMessage message)
     {
         MessageRules.Broken(message, ClusterVersions.OfThisProgram).ShouldBeNull();
         ScenarioServer receiver = Servers[message.To.Node.Value];
@@ -235,7 +235,7 @@ internal sealed class ScenarioCluster
 
     private bool IsCut(uint from, uint to) => _cut.Contains((from, to)) || Servers[to].Core is null;
 
-    private static string Describe(Message message) =>
+    private static string Describe(RaftMessage message) =>
         message switch
         {
             RequestVote vote => $"{(vote.PreVote ? "pre-vote" : "RequestVote")} term {vote.Term} last {vote.LastLog}"

@@ -196,7 +196,7 @@ internal sealed class ScenarioScript
     private static uint Server(string word) => uint.Parse(word.AsSpan(1), CultureInfo.InvariantCulture);
 
     /// <summary>Returns a filter for "S1 -> S2", "to S2", "from S1", or nothing, which selects all messages.</summary>
-    private static Func<Message, bool> Which(string[] words) => words switch
+    private static Func<RaftMessage, bool> Which(string[] words) => words switch
     {
         [_, var from, "->", var to] => message => message.From.Node.Value == Server(from) && message.To.Node.Value == Server(to),
         [_, "to", var to] => message => message.To.Node.Value == Server(to),

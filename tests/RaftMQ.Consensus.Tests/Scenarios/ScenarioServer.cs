@@ -68,7 +68,7 @@ internal sealed class ScenarioServer
         _output.Clear();
         Core.Drain(_output);
         TraceRole();
-        foreach (Message message in _output.SendNow)
+        foreach (RaftMessage message in _output.SendNow)
         {
             _cluster.Send(message);
         }
@@ -277,6 +277,6 @@ internal sealed class ScenarioServer
 
     /// <summary>A write or a piece of a snapshot.</summary>
     private sealed record DiskWork(
-        Term Term, LogPosition Last, HardState? State, LogIndex? TruncateFrom, LogEntry[] Entries, List<Message> Messages,
+        Term Term, LogPosition Last, HardState? State, LogIndex? TruncateFrom, LogEntry[] Entries, List<RaftMessage> Messages,
         SnapshotPiece? Piece);
 }

@@ -125,13 +125,13 @@ public sealed class EntryRulesTests
     private AppendEntries Append(LogEntry entry) => new(
         _leaderId, _follower.Replica.Identity.Server, Core.CurrentTerm, Core.Log.Last, new[] { entry }, entry.Index, 0, 200);
 
-    private void Deliver(Message message)
+    private void Deliver(RaftMessage message)
     {
         _follower.Handle(new PeerMessageInput(_follower.Replica.Identity.Cluster, new RaftPeerMessage(message)));
         _cluster.Settle();
     }
 
-    private void ShouldBeDropped(Message message, string reason)
+    private void ShouldBeDropped(RaftMessage message, string reason)
     {
         LogPosition before = Core.Log.Last;
 

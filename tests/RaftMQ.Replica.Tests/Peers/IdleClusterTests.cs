@@ -32,7 +32,7 @@ public sealed class IdleClusterTests
     [Fact]
     public void An_idle_leader_sends_one_heartbeat_a_second_and_nobody_campaigns()
     {
-        Consensus.Messages.Message[] sent = RaftMessagesDuring(() => _cluster.Pass(6_000));
+        RaftMessage[] sent = RaftMessagesDuring(() => _cluster.Pass(6_000));
 
         sent.Count(message => message is AppendEntries && message.To.Node.Value == _follower.Id).ShouldBe(60);
         sent.OfType<RequestVote>().ShouldBeEmpty();
@@ -41,7 +41,7 @@ public sealed class IdleClusterTests
     [Fact]
     public void A_read_at_a_follower_wakes_all_nodes_without_an_election_whenever_it_comes()
     {
-        Consensus.Messages.Message[] sent = RaftMessagesDuring(() =>
+        RaftMessage[] sent = RaftMessagesDuring(() =>
         {
             for (int ticks = 0; ticks < 100; ticks++)
             {
@@ -147,7 +147,7 @@ public sealed class IdleClusterTests
     {
         _cluster.Changes = message => message is StatusReport && message.To.Node.Value == _follower.Id ? [] : [message];
 
-        Consensus.Messages.Message[] sent = RaftMessagesDuring(() => _cluster.Until(() => NoneIsIdle, atMostTicks: 220));
+        RaftMessage[] sent = RaftMessagesDuring(() => _cluster.Until(() => NoneIsIdle, atMostTicks: 220));
 
         sent.OfType<RequestVote>().ShouldBeEmpty();
     }
@@ -167,6 +167,6 @@ public sealed class IdleClusterTests
         _leader.Replica.NextTickMs.ShouldBe(tick.MonotonicMs + 10);
     }
 
-    private Consensus.Messages.Message[] RaftMessagesDuring(Action action) =>
+    private RaftMessage[] RaftMessagesDuring(Action action) =>
         [.. _cluster.SentDuring(action).OfType<RaftPeerMessage>().Select(sent => sent.Message)];
 }

@@ -13,7 +13,7 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
         foreach (uint node in cluster.Nodes)
         {
             // A busy machine must not make a node look silent.
-            PeerInquiries inquiries = cluster.HostOf(node).Node.Inquiries;
+            PeerRpcChannel inquiries = cluster.HostOf(node).Node.Inquiries;
             cluster.BrokerOf(node).Peers.Connect((to, question, _) => inquiries.AskAsync(to, question, TestCluster.Patience));
         }
 

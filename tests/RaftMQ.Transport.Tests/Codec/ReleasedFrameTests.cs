@@ -132,7 +132,7 @@ public sealed class ReleasedFrameTests
         Membership.Decode(append.Entries.Span[0].Payload.Span, out _).Members.ShouldBe(Joint);
     }
 
-    private static RaftPeerMessage Raft(Message message) => new(message);
+    private static RaftPeerMessage Raft(RaftMessage message) => new(message);
 
     private static FrameHeader HeaderOf(byte[] frame)
     {

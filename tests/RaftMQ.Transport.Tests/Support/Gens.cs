@@ -99,5 +99,5 @@ internal static class Gens
         return Raft(new AppendEntries(from, to, new Term(term), previous, placed, new LogIndex(commit), round, timeoutMs));
     }
 
-    private static PeerMessage Raft(Message message) => new RaftPeerMessage(message);
+    private static PeerMessage Raft(RaftMessage message) => new RaftPeerMessage(message);
 }

@@ -88,7 +88,7 @@ internal sealed class CoreTrio
     private bool Turn(Member member)
     {
         (member.Inbox, member.Reading) = (member.Reading, member.Inbox);
-        foreach (Message message in member.Reading)
+        foreach (RaftMessage message in member.Reading)
         {
             member.Core.Receive(message);
         }
@@ -112,9 +112,9 @@ internal sealed class CoreTrio
         return received || _output.HasPersist || _output.CommitIndex is not null;
     }
 
-    private void Deliver(List<Message> messages)
+    private void Deliver(List<RaftMessage> messages)
     {
-        foreach (Message message in messages)
+        foreach (RaftMessage message in messages)
         {
             _members[message.To].Inbox.Add(message);
         }
@@ -134,8 +134,8 @@ internal sealed class CoreTrio
                 },
                 RecoveredLog.Empty);
 
-        public List<Message> Inbox { get; set; } = [];
+        public List<RaftMessage> Inbox { get; set; } = [];
 
-        public List<Message> Reading { get; set; } = [];
+        public List<RaftMessage> Reading { get; set; } = [];
     }
 }

@@ -22,7 +22,7 @@ internal static class MessageFacts
         return (TraceKind.Batch, 0, run, (long)number);
     }
 
-    private static (TraceKind Kind, long Term, long C, long D) Of(Message message)
+    private static (TraceKind Kind, long Term, long C, long D) Of(RaftMessage message)
     {
         long term = (long)message.Term.Value;
         return message switch

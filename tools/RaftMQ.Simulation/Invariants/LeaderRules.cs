@@ -65,7 +65,7 @@ internal sealed class LeaderRules(SimulatedCluster cluster, Observations observa
         }
     }
 
-    public void OnResponse(SimulatedNode node, Message response)
+    public void OnResponse(SimulatedNode node, RaftMessage response)
     {
         ObservedServer observed = observations.StateOf(node);
         if (response.Term == observed.Leader?.Term)

@@ -52,7 +52,7 @@ internal sealed class MessageRules(SimulatedCluster cluster, Observations observ
         }
     }
 
-    private void OnSending(SimulatedNode node, ObservedServer observed, ClusterHistory history, Message message)
+    private void OnSending(SimulatedNode node, ObservedServer observed, ClusterHistory history, RaftMessage message)
     {
         HardState durable = observed.Reported.HardState;
         switch (message)

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Plans the users, permissions and topic permissions of a definitions file.</summary>

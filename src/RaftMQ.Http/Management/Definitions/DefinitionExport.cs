@@ -1,9 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

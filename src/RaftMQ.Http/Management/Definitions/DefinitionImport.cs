@@ -1,9 +1,3 @@
-using System.Text;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Imports a definitions file of RabbitMQ or RaftMQ (<c>docs/reference/definitions.md</c>).</summary>

@@ -1,10 +1,4 @@
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Microsoft.Net.Http.Headers;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Management;
 

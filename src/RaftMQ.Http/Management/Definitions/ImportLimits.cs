@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

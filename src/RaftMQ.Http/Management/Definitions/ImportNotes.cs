@@ -1,6 +1,3 @@
-using System.Text;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Collects the report of an import. The report has a bounded size, whatever the file has.</summary>

@@ -1,7 +1,3 @@
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>Plans the policies and the parameters of a definitions file. Limits and operator policies are parameters.</summary>

@@ -1,10 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management;
 
 /// <summary>

@@ -1,7 +1,3 @@
-using System.Text.Json.Nodes;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Queues.Properties;
-
 namespace RaftMQ.Http.Management.Statistics;
 
 /// <summary>AMQP connections, channels and consumers as RabbitMQ shows them.</summary>

@@ -1,10 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Cluster;
-using RaftMQ.Broker.History;
-using RaftMQ.Queues;
-
 namespace RaftMQ.Http.Management.Statistics;
 
 /// <summary>Adds RabbitMQ's statistics to queues, exchanges, virtual hosts and the overview.</summary>

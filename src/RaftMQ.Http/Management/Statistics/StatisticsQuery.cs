@@ -1,9 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Broker.History;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Management.Statistics;
 
 /// <summary>

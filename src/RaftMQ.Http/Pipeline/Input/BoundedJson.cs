@@ -1,9 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text.Json;
-using System.Text.Unicode;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Pipeline;
 

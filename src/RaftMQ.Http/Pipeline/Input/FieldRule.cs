@@ -1,14 +1,5 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
-using System.ComponentModel.DataAnnotations;
-using System.Globalization;
-using System.Reflection;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Queues;
-using RaftMQ.Queues;
 
 namespace RaftMQ.Http.Pipeline;
 

@@ -1,7 +1,3 @@
-using Microsoft.Extensions.Primitives;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>A handler's parameter for the header <c>Idempotency-Key</c>, by which the cluster recognises a retry.</summary>

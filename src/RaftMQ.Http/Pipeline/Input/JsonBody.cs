@@ -1,10 +1,4 @@
-using System.Reflection;
-using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
-using Microsoft.AspNetCore.Http.Metadata;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Pipeline;
 

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using RaftMQ.Broker;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>Error messages of the JSON parser, without the parts that are for programmers.</summary>

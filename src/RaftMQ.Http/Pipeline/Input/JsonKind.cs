@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>The names of JSON types in error messages.</summary>

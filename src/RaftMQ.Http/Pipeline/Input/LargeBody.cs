@@ -1,6 +1,3 @@
-using System.Buffers;
-using RaftMQ.Node;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>The buffer of a large body, which counts towards <see cref="BodyMemory"/>.</summary>

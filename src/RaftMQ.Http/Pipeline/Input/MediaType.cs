@@ -1,6 +1,4 @@
 using Microsoft.Net.Http.Headers;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
 
 namespace RaftMQ.Http.Pipeline;
 

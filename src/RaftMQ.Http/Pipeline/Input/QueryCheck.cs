@@ -1,9 +1,3 @@
-using System.Globalization;
-using System.Reflection;
-using Microsoft.Extensions.Primitives;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

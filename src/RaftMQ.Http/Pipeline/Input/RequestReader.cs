@@ -1,10 +1,4 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
-using System.Text.Json;
-using RaftMQ.Broker;
-using RaftMQ.Contracts;
-using RaftMQ.Http.Connections;
 
 namespace RaftMQ.Http.Pipeline;
 

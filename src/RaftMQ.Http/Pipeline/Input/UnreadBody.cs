@@ -1,6 +1,3 @@
-using System.IO.Pipelines;
-using Microsoft.AspNetCore.Http.Features;
-
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace RaftMQ.Server.Configuration.RabbitMq;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using RaftMQ.Contracts;
-
 namespace RaftMQ.Server.Configuration.RabbitMq;
 
 /// <summary>

@@ -1,11 +1,3 @@
-using System.Globalization;
-using System.Text;
-using System.Text.RegularExpressions;
-using RaftMQ.Broker;
-using RaftMQ.Broker.Security;
-using RaftMQ.Queues;
-using RaftMQ.Queues.Users;
-
 namespace RaftMQ.Server.Configuration.RabbitMq;
 
 /// <summary>

@@ -45,7 +45,7 @@ public sealed class CutOffNodeTests
         await ConsumeAsync(connection, _ => received++);
 
         // Callbacks run in reverse order. So this callback delays the closing, as a pause of the process can.
-        ServingPeriod period = cluster.Node.Status.Serving!;
+        ConnectionLease period = cluster.Node.Status.Serving!;
         var mayClose = new TaskCompletionSource();
         await using CancellationTokenRegistration delay = period.Ended.Register(() => mayClose.Task.Wait(TestCluster.Patience));
         period.End();

@@ -124,7 +124,7 @@ public sealed class HealthRoutesTests
         (await node.Get(Checks + "protocol-listener/amqp091,http,mqtt")).Json.GetProperty("missing").GetRawText()
             .ShouldBe("""["amqp","mqtt"]""");
 
-        var ended = new ServingPeriod(TimeProvider.System);
+        var ended = new ConnectionLease(TimeProvider.System);
         ended.End();
         cluster.Change(1, status => status with { Serving = ended });
         (await node.Get(Checks + "port-listener/5671")).Status.ShouldBe(503, "a node that is cut off closes its AMQP port");

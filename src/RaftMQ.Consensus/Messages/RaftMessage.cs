@@ -4,7 +4,7 @@ namespace RaftMQ.Consensus.Messages;
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The sender's term. A pre-vote has the term of the planned election instead.</param>
-public abstract record Message(ServerId From, ServerId To, Term Term);
+public abstract record RaftMessage(ServerId From, ServerId To, Term Term);
 
 /// <summary>A candidate asks for a vote (§5.2). A pre-vote asks whether the candidate would get the vote (thesis §9.6).</summary>
 /// <param name="From">The candidate.</param>
@@ -18,7 +18,7 @@ public abstract record Message(ServerId From, ServerId To, Term Term);
 /// </param>
 public sealed record RequestVote(
     ServerId From, ServerId To, Term Term, bool PreVote, LogPosition LastLog, bool LeadershipTransfer)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="RequestVote"/>.</summary>
 /// <param name="From">The voter.</param>
@@ -27,7 +27,7 @@ public sealed record RequestVote(
 /// <param name="PreVote">Whether the request was a pre-vote.</param>
 /// <param name="Granted">Whether the candidate gets the vote, or would get it.</param>
 public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, bool PreVote, bool Granted)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);
 
 /// <summary>
 /// The leader replicates entries (§5.3). Without entries this is a heartbeat. The follower checks the previous entry in both
@@ -46,7 +46,7 @@ public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, 
 public sealed record AppendEntries(
     ServerId From, ServerId To, Term Term, LogPosition Previous, ReadOnlyMemory<LogEntry> Entries, LogIndex LeaderCommit,
     ulong ReadRound, int ElectionTimeoutMs)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="AppendEntries"/>.</summary>
 /// <param name="From">The follower.</param>
@@ -69,7 +69,7 @@ public sealed record AppendEntries(
 public sealed record AppendEntriesResponse(
     ServerId From, ServerId To, Term Term, bool Success, LogIndex MatchIndex, LogPosition Conflict, ulong ReadRound,
     bool AcceptsPublishes)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);
 
 /// <summary>
 /// A follower asks the leader for a read index: the index that the follower must apply before it reads (thesis §6.4).
@@ -78,7 +78,7 @@ public sealed record AppendEntriesResponse(
 /// <param name="To">The leader.</param>
 /// <param name="Term">The follower's term.</param>
 /// <param name="Read">The follower's id for the read. The response echoes the id.</param>
-public sealed record ReadIndexRequest(ServerId From, ServerId To, Term Term, ReadId Read) : Message(From, To, Term);
+public sealed record ReadIndexRequest(ServerId From, ServerId To, Term Term, ReadId Read) : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="ReadIndexRequest"/>. The leader responds only after confirming its leadership.</summary>
 /// <param name="From">The leader.</param>
@@ -89,13 +89,13 @@ public sealed record ReadIndexRequest(ServerId From, ServerId To, Term Term, Rea
 /// The read index. A state that has applied this index contains every write that was confirmed before the request.
 /// </param>
 public sealed record ReadIndexResponse(ServerId From, ServerId To, Term Term, ReadId Read, LogIndex Index)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);
 
 /// <summary>The leader asks a follower that has all entries to start an election at once (thesis §3.10).</summary>
 /// <param name="From">The leader.</param>
 /// <param name="To">The transfer target.</param>
 /// <param name="Term">The leader's term.</param>
-public sealed record TimeoutNow(ServerId From, ServerId To, Term Term) : Message(From, To, Term);
+public sealed record TimeoutNow(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>
 /// The response to <see cref="TimeoutNow"/> from a server that is shutting down. That server starts no election, and the leader
@@ -104,7 +104,7 @@ public sealed record TimeoutNow(ServerId From, ServerId To, Term Term) : Message
 /// <param name="From">The server that is shutting down.</param>
 /// <param name="To">The leader.</param>
 /// <param name="Term">The term of the request.</param>
-public sealed record TransferRefusal(ServerId From, ServerId To, Term Term) : Message(From, To, Term);
+public sealed record TransferRefusal(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>
 /// The response to a leader from a server whose data folder is an old copy (docs/decisions/0004). The server does not vote or
@@ -113,7 +113,7 @@ public sealed record TransferRefusal(ServerId From, ServerId To, Term Term) : Me
 /// <param name="From">The server with the old copy.</param>
 /// <param name="To">The leader.</param>
 /// <param name="Term">The leader's term.</param>
-public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : Message(From, To, Term);
+public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>
 /// Tells a newly connected server what the sender remembers about that server. The receiver uses this notice to detect that its
@@ -133,4 +133,4 @@ public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : Me
 /// that configuration.
 /// </param>
 public sealed record HistoryNotice(ServerId From, ServerId To, Term Term, LogIndex MatchIndex, LogPosition RemovedAt)
-    : Message(From, To, Term);
+    : RaftMessage(From, To, Term);

@@ -1,10 +1,5 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using RaftMQ.Broker.History;
-using RaftMQ.Broker.Status;
-using RaftMQ.Consensus;
-using RaftMQ.Node;
 
 namespace RaftMQ.Broker.Cluster;
 
@@ -12,7 +7,7 @@ namespace RaftMQ.Broker.Cluster;
 /// Queries other nodes for their local state, and responds to their queries. This lets every node report on the whole cluster.
 /// The node that sends a query checks the permissions of its client.
 /// </summary>
-public sealed class PeerQuestions
+public sealed class PeerRpc
 {
     /// <summary>
     /// The timeout for asking other nodes for their client counts. A hanging node delays the opening of a connection or a channel
@@ -27,14 +22,14 @@ public sealed class PeerQuestions
     private readonly NodeClients _details;
     private Ask _ask = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
-    internal PeerQuestions(IQueueService queues, NodeMonitor monitor, ClientDirectory clients, Sampler history)
+    internal PeerRpc(IQueueService queues, NodeMonitor monitor, ClientDirectory clients, Sampler history)
     {
         (_queues, _monitor, _clients) = (queues, monitor, clients);
         _connections = new NodeConnections(queues, clients, monitor.Node);
         _details = new NodeClients(queues, clients, history, monitor.Node);
     }
 
-    /// <inheritdoc cref="Node.PeerInquiries.AskAsync"/>
+    /// <inheritdoc cref="Node.PeerRpcChannel.AskAsync"/>
     public delegate Task<ReadOnlyMemory<byte>?> Ask(NodeId node, ReadOnlyMemory<byte> question, TimeSpan timeout);
 
     /// <summary>This node and all members, ordered by id.</summary>

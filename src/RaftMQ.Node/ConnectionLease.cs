@@ -5,7 +5,7 @@ namespace RaftMQ.Node;
 /// this node. A connection belongs to one period and must be closed when that period ends, because the cluster may then give the
 /// connection's messages to other consumers (docs/decisions/0031). All public members are thread-safe.
 /// </summary>
-public sealed class ServingPeriod(TimeProvider clock)
+public sealed class ConnectionLease(TimeProvider clock)
 {
     /// <summary>
     /// The time that is added to the timer, so that the timer never fires before the period ends. Timers use a coarser clock than
@@ -15,7 +15,7 @@ public sealed class ServingPeriod(TimeProvider clock)
 
     // Never disposed: its timer ends by itself, and connections may still use its token.
     private readonly CancellationTokenSource _ended = new(Timeout.InfiniteTimeSpan, clock);
-    private readonly TaskCompletionSource<ServingPeriod> _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<ConnectionLease> _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _untilMs = long.MaxValue;
 
     /// <summary>
@@ -41,7 +41,7 @@ public sealed class ServingPeriod(TimeProvider clock)
     /// <summary>
     /// Completes with the next period, when a leader confirms contact with this node again after this period has ended.
     /// </summary>
-    public Task<ServingPeriod> Next => _next.Task;
+    public Task<ConnectionLease> Next => _next.Task;
 
     /// <summary>Ends the period now. The connections are closed by other threads.</summary>
     public void End() => _ = _ended.CancelAsync();
@@ -52,7 +52,7 @@ public sealed class ServingPeriod(TimeProvider clock)
     /// </summary>
     /// <param name="untilMs">See <see cref="Replica.QueueReplica.ServesUntilMs"/>.</param>
     /// <returns>This period, or the next one.</returns>
-    internal ServingPeriod Continue(long untilMs)
+    internal ConnectionLease Continue(long untilMs)
     {
         if (untilMs == _untilMs && !_ended.IsCancellationRequested)
         {
@@ -72,7 +72,7 @@ public sealed class ServingPeriod(TimeProvider clock)
             return this;
         }
 
-        ServingPeriod next = new ServingPeriod(clock).Continue(untilMs);
+        ConnectionLease next = new ConnectionLease(clock).Continue(untilMs);
         _next.SetResult(next);
         return next;
     }

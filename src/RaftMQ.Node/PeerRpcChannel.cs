@@ -1,7 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
-using RaftMQ.Consensus;
-using RaftMQ.Storage.Identity;
 
 namespace RaftMQ.Node;
 
@@ -9,7 +6,7 @@ namespace RaftMQ.Node;
 /// Asks other nodes for their local information, such as disk use or connections, and replies to their questions. A question
 /// needs a link to the other node, but no leader. There are no retries. Thread-safe.
 /// </summary>
-public sealed class PeerInquiries
+public sealed class PeerRpcChannel
 {
     /// <summary>The maximum number of questions that are handled at a time. Further questions are dropped.</summary>
     private const int MaxResponses = 256;
@@ -28,7 +25,7 @@ public sealed class PeerInquiries
     private ulong _lastNumber = (ulong)Random.Shared.NextInt64();
     private int _responding;
 
-    internal PeerInquiries(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger, TimeProvider clock) =>
+    internal PeerRpcChannel(IPeerNetwork network, Func<ServerIdentity> self, ILogger logger, TimeProvider clock) =>
         (_network, _self, _logger, _clock) = (network, self, logger, clock);
 
     /// <summary>Handles a question, on the thread pool. While this is null, no question gets a reply.</summary>

@@ -4,7 +4,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Node.Tests;
 
 /// <summary>What a node can find out without a leader.</summary>
-public sealed class PeerInquiriesTests
+public sealed class PeerRpcChannelTests
 {
     [Fact]
     public async Task A_node_gets_the_response_of_another_one_and_none_of_a_stopped_one()

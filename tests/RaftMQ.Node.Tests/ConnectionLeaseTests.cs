@@ -1,7 +1,7 @@
 namespace RaftMQ.Node.Tests;
 
 /// <summary>A period ends by the clock, and never continues afterwards.</summary>
-public sealed class ServingPeriodTests
+public sealed class ConnectionLeaseTests
 {
     private const long HourMs = 3_600_000;
 
@@ -9,11 +9,11 @@ public sealed class ServingPeriodTests
     public void A_confirmation_after_the_end_begins_a_new_period_even_if_no_timer_has_fired()
     {
         long nowMs = TimeProvider.System.NowMs();
-        ServingPeriod first = new ServingPeriod(TimeProvider.System).Continue(nowMs + HourMs);
+        ConnectionLease first = new ConnectionLease(TimeProvider.System).Continue(nowMs + HourMs);
         first.Continue(nowMs + (2 * HourMs)).ShouldBeSameAs(first);
         first.HasEnded.ShouldBeFalse();
 
-        ServingPeriod second = first.Continue(nowMs).Continue(nowMs + HourMs);
+        ConnectionLease second = first.Continue(nowMs).Continue(nowMs + HourMs);
 
         (first.HasEnded, first.Next.IsCompleted, second.HasEnded).ShouldBe((true, true, false));
     }
@@ -21,7 +21,7 @@ public sealed class ServingPeriodTests
     [Fact]
     public async Task A_period_ends_although_nobody_asks()
     {
-        ServingPeriod period = new ServingPeriod(TimeProvider.System).Continue(TimeProvider.System.NowMs() + 10);
+        ConnectionLease period = new ConnectionLease(TimeProvider.System).Continue(TimeProvider.System.NowMs() + 10);
 
         await NodeCluster.EventuallyAsync(() => period.Ended.IsCancellationRequested);
     }

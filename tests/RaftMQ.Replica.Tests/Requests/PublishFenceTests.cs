@@ -5,7 +5,7 @@ using RaftMQ.Replica.Requests;
 namespace RaftMQ.Replica.Tests.Requests;
 
 /// <summary>The publishes of an AMQP channel wait for a slow cluster.</summary>
-public sealed class PublishChainTests
+public sealed class PublishFenceTests
 {
     [Theory]
     [InlineData(true, RequestOutcome.Replied)]
@@ -22,7 +22,7 @@ public sealed class PublishChainTests
         long began = cluster.NowMs;
         cluster.Changes = message => message is BatchMessage(_, _, var entry)
             && (long)Batch.ReadHeader(entry.Span).Number > (cluster.NowMs - began) / 2_000 ? [] : [message];
-        PublishChain? chain = isChained ? new PublishChain(0) : null;
+        PublishFence? chain = isChained ? new PublishFence(0) : null;
         PendingOperation last = null!;
         for (int i = 0; i < 8; i++)
         {

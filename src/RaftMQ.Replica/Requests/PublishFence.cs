@@ -7,7 +7,7 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 /// <param name="epoch">The <see cref="Queues.Entries.Request.Epoch"/> of all its publishes. The epoch keeps their order in the
 /// log.</param>
-public sealed class PublishChain(uint epoch)
+public sealed class PublishFence(uint epoch)
 {
     private volatile bool _isBroken;
 

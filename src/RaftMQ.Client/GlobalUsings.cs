@@ -1,0 +1,10 @@
+global using System.Net;
+global using System.Net.Http.Headers;
+global using System.Net.Security;
+global using System.Security.Cryptography.X509Certificates;
+global using System.Text;
+global using System.Text.Json;
+global using System.Text.Json.Nodes;
+global using Microsoft.Extensions.Logging;
+global using RaftMQ.Client.Login;
+global using RaftMQ.Contracts;

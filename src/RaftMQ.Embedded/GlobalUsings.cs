@@ -1,0 +1,5 @@
+global using System.Collections.Concurrent;
+global using RaftMQ.Consensus;
+global using RaftMQ.Queues;
+global using RaftMQ.Server.Hosting;
+global using RaftMQ.Storage.Files;

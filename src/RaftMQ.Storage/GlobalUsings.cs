@@ -1,0 +1,12 @@
+global using System.Buffers.Binary;
+global using System.Globalization;
+global using System.Runtime.CompilerServices;
+global using System.Runtime.InteropServices;
+global using RaftMQ.Consensus;
+global using RaftMQ.Storage.Bodies;
+global using RaftMQ.Storage.Checksums;
+global using RaftMQ.Storage.Files;
+global using RaftMQ.Storage.Identity;
+global using RaftMQ.Storage.Snapshots;
+global using RaftMQ.Storage.Transfer;
+global using RaftMQ.Storage.Wal;

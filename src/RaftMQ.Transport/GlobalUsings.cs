@@ -1,0 +1,16 @@
+global using System.Buffers.Binary;
+global using System.Collections.Concurrent;
+global using System.Net;
+global using System.Net.Security;
+global using System.Net.Sockets;
+global using Microsoft.Extensions.Logging;
+global using RaftMQ.Consensus;
+global using RaftMQ.Consensus.Messages;
+global using RaftMQ.Node;
+global using RaftMQ.Node.Connections;
+global using RaftMQ.Replica.Peers;
+global using RaftMQ.Storage.Identity;
+global using RaftMQ.Transport.Codec;
+global using RaftMQ.Transport.Handshakes;
+global using RaftMQ.Transport.Links;
+global using RaftMQ.Transport.Tls;
