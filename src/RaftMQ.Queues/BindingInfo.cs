@@ -2,10 +2,6 @@ namespace RaftMQ.Queues;
 
 /// <summary>A binding from an exchange to a queue or to another exchange.</summary>
 /// <param name="Id">The id of the binding. A binding that is removed and added again gets a new id.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Exchange">The name of the source exchange.</param>
-/// <param name="Target">The name of the target queue or exchange.</param>
-/// <param name="ToExchange">Whether the target is an exchange.</param>
 /// <param name="RoutingKey">The routing key, or the pattern of a topic exchange.</param>
 /// <param name="Arguments">The arguments that a headers exchange compares with the headers of a message.</param>
 public sealed record BindingInfo(

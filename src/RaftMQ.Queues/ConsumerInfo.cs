@@ -2,9 +2,7 @@ namespace RaftMQ.Queues;
 
 /// <summary>The state of a consumer at one moment.</summary>
 /// <param name="Id">The id of the consumer; see <see cref="Holder"/>.</param>
-/// <param name="Session">The id of the consumer's session.</param>
 /// <param name="IsSubscribed">False if the consumer only holds messages, and gets no new deliveries.</param>
-/// <param name="Held">How many messages the consumer holds.</param>
 /// <param name="Prefetch">How many messages the consumer may hold; 0 for no limit.</param>
 /// <param name="Priority">Consumers with a higher priority are served first.</param>
 /// <param name="IsExclusive">Whether the queue may have no other consumer.</param>

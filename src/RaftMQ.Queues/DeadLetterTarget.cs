@@ -5,7 +5,6 @@ namespace RaftMQ.Queues;
 /// <param name="RoutingKey">The new routing key of the dead letters; null keeps the current key.</param>
 public sealed record DeadLetterTarget(Utf8Text Exchange, Utf8Text? RoutingKey)
 {
-    /// <summary>A target that sends dead letters to one queue of the same virtual host.</summary>
     public static DeadLetterTarget Queue(string name) => new(default, Utf8Text.Of(name));
 
     internal void Write(PayloadWriter writer)

@@ -4,7 +4,6 @@ namespace RaftMQ.Queues;
 /// A record of how often one queue has dead-lettered a message for one reason. Each such event is called a death. The record is
 /// one item of the header <c>x-death</c>.
 /// </summary>
-/// <param name="Queue">The name of the queue.</param>
 /// <param name="FirstSeconds">The date of the first of these deaths, in seconds since 1970.</param>
 /// <param name="Exchange">The exchange that the message came through before the first of these deaths; empty for the default
 /// exchange.</param>

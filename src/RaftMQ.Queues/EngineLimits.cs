@@ -25,7 +25,6 @@ public sealed record EngineLimits
     /// <summary>The highest value of a limit on messages or bytes: 2⁵³, which JSON can represent exactly.</summary>
     public const long Highest = 1L << 53;
 
-    /// <summary>The last member of <see cref="EngineLimit"/>.</summary>
     internal const EngineLimit Last = EngineLimit.MaxOffsets;
 
     private const int HighestMaxQueues = 1_000_000;
@@ -33,7 +32,6 @@ public sealed record EngineLimits
     private const int MaxWork = 1_000_000;
     private const int MaxSteps = 100_000_000;
 
-    /// <summary>All limits with their default values.</summary>
     public static EngineLimits Default { get; } = new();
 
     /// <summary>
@@ -121,7 +119,6 @@ public sealed record EngineLimits
     /// <summary>The steps that one request may spend on dead letters.</summary>
     internal int DeadLetterWork => MaxWorkPerEntry / 3;
 
-    /// <summary>The value of one limit.</summary>
     public long this[EngineLimit limit] => limit switch
     {
         EngineLimit.MaxQueues => MaxQueues,
@@ -146,7 +143,6 @@ public sealed record EngineLimits
         _ => throw new ArgumentOutOfRangeException(nameof(limit), limit, "there is no such limit"),
     };
 
-    /// <summary>The values that a limit may have.</summary>
     public static ValueRange RangeOf(EngineLimit limit) => limit switch
     {
         EngineLimit.MaxQueues or EngineLimit.MaxConsumers or EngineLimit.MaxExchanges or EngineLimit.MaxBindings

@@ -1,7 +1,6 @@
 namespace RaftMQ.Queues;
 
 /// <summary>The state of an exchange at one moment.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Bindings">How many bindings have the exchange as their source.</param>
 public sealed record ExchangeInfo(uint VirtualHost, Utf8Text Name, ExchangeSettings Settings, int Bindings)
 {

@@ -1,7 +1,6 @@
 namespace RaftMQ.Queues;
 
 /// <summary>The settings of an exchange. They never change.</summary>
-/// <param name="Type">How the exchange matches bindings.</param>
 public readonly record struct ExchangeSettings(ExchangeType Type)
 {
     /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>

@@ -5,13 +5,10 @@ namespace RaftMQ.Queues;
 /// <param name="Property">One of <see cref="Properties"/>; null for none.</param>
 public readonly record struct HashKey(Utf8Text? Header, string? Property)
 {
-    /// <summary>The argument of an exchange that names the header.</summary>
     public const string HeaderArgument = "hash-header";
 
-    /// <summary>The argument of an exchange that names the property.</summary>
     public const string PropertyArgument = "hash-property";
 
-    /// <summary>The properties that can be hashed.</summary>
     public static IReadOnlyList<string> Properties { get; } = ["message_id", "correlation_id", "timestamp"];
 
     /// <summary>Reads the arguments of an exchange. Only a consistent-hash exchange has these arguments.</summary>
@@ -51,10 +48,8 @@ public readonly record struct HashKey(Utf8Text? Header, string? Property)
 /// <summary>The weight of a binding of a consistent-hash exchange. A target gets keys in proportion to its weight.</summary>
 public static class HashWeight
 {
-    /// <summary>The highest weight. The lowest is 1.</summary>
     public const int Max = 10_000;
 
-    /// <summary>Whether the routing key is allowed for a binding of this type of exchange.</summary>
     public static bool IsAllowed(ExchangeType source, Utf8Text routingKey) =>
         source != ExchangeType.ConsistentHash || Of(routingKey) is not null;
 

@@ -18,7 +18,6 @@ public sealed class LogCalendar
 
     private LogCalendar(ImmutableArray<ClockStep> steps) => _steps = steps;
 
-    /// <summary>The calendar of a new cluster, in which log time equals the date.</summary>
     public static LogCalendar Initial { get; } = new([default]);
 
     /// <summary>By how many milliseconds the last step has changed the date; negative if the clocks were set back.</summary>
@@ -37,8 +36,8 @@ public sealed class LogCalendar
     }
 
     /// <summary>
-    /// The log time of a date. If the clocks have shown the date twice, the earlier time counts, so that a reader misses nothing.
-    /// If they have skipped the date, the time of that jump counts.
+    /// The log time of a date. If the clocks were set back and showed the date twice, returns the earlier time, so that a reader
+    /// misses nothing. If the clocks jumped over the date, returns the time of that jump.
     /// </summary>
     public long LogTimeOf(long dateMs)
     {

@@ -85,7 +85,6 @@ public readonly record struct Message : IPageValue
     /// <summary>The length of the content in bytes.</summary>
     public uint Length => BodyLength + (uint)((PlaceWord >> FailureBits) & MaxHeadLength);
 
-    /// <summary>The length of the body in bytes.</summary>
     public uint BodyLength => (uint)(BodyWord & MaxSize);
 
     /// <summary>
@@ -109,22 +108,16 @@ public readonly record struct Message : IPageValue
     /// <summary>How often the message has failed since it was published or redriven.</summary>
     public int Failures => (int)(PlaceWord & MaxFailures);
 
-    /// <summary>Whether a consumer may have seen the message before this delivery.</summary>
     public bool IsRedelivered => Has(Flag.Redelivered);
 
-    /// <summary>Whether the receipt of the last delivery can no longer be used.</summary>
     public bool IsReceiptClosed => Has(Flag.ReceiptClosed);
 
-    /// <summary>Whether the message was delivered as the only message of its consumer.</summary>
     public bool IsAlone => Has(Flag.Alone);
 
-    /// <summary>Whether the message is removed when its hold ends.</summary>
     public bool IsRemovedAtDeadline => Has(Flag.RemoveAtDeadline);
 
-    /// <summary>Whether the queue stores an <see cref="Origin"/> for the message.</summary>
     public bool HasOrigin => Has(Flag.HasOrigin);
 
-    /// <summary>Whether the message was routed to several queues, which share one stored body.</summary>
     public bool IsShared => Has(Flag.Shared);
 
     uint IPageValue.Bytes => Length;

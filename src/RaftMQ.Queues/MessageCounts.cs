@@ -3,7 +3,6 @@ namespace RaftMQ.Queues;
 /// <summary>The counts of one queue, or the sums over several queues.</summary>
 public readonly record struct MessageCounts
 {
-    /// <summary>How many queues are counted.</summary>
     public int Queues { get; init; }
 
     /// <summary>
@@ -17,7 +16,9 @@ public readonly record struct MessageCounts
     /// <summary>Messages that can be received, including isolated messages.</summary>
     public long Ready { get; init; }
 
-    /// <summary>The part of <see cref="Ready"/> that streams keep. These messages wait for nobody.</summary>
+    /// <summary>
+    /// The part of <see cref="Ready"/> that is in streams. These messages are no backlog, because they stay after they are read.
+    /// </summary>
     public long InStreams { get; init; }
 
     /// <summary>Messages that a consumer or a receive request holds.</summary>
@@ -53,7 +54,6 @@ public readonly record struct MessageCounts
     /// <summary>The total numbers of messages that were published, accepted, expired and so on.</summary>
     public QueueCounters Counters { get; init; }
 
-    /// <summary>The sums of these counts and <paramref name="other"/>.</summary>
     public MessageCounts Plus(in MessageCounts other) => new()
     {
         Queues = Queues + other.Queues,

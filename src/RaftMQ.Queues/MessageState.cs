@@ -18,6 +18,8 @@ public enum MessageState
     /// <summary>The message waits for other messages of its group.</summary>
     Blocked,
 
-    /// <summary>Only selects messages: those that blocked messages wait for. Each of them is ready, held or delayed.</summary>
+    /// <summary>
+    /// A filter for browsing, never the state of a message. It selects the messages that blocked messages wait for.
+    /// </summary>
     Blocking,
 }

@@ -148,11 +148,9 @@ public sealed class Origin : IEquatable<Origin>
         return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, marks, Exchange, deaths);
     }
 
-    /// <summary>The same origin with another <see cref="OwedTo"/>.</summary>
     internal Origin WithOwedTo(uint queue) => Encode(
         Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections, Id: PendingId), LastExchange, _deaths);
 
-    /// <summary>The same origin with <see cref="WasDelayed"/>, and with this <see cref="PendingId"/>.</summary>
     internal Origin Delayed(Utf8Text id = default) => WasDelayed && id == PendingId ? this
         : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, true, Rejections: Rejections, Id: id), LastExchange, _deaths);
 

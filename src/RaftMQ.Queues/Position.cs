@@ -6,7 +6,6 @@ namespace RaftMQ.Queues;
 /// </summary>
 public static class Position
 {
-    /// <summary>The highest priority.</summary>
     public const int MaxPriority = byte.MaxValue;
 
     private const int SequenceBits = 56;
@@ -16,9 +15,7 @@ public static class Position
     /// <param name="sequence">The sequence number in the queue, from 1.</param>
     public static ulong Of(int priority, ulong sequence) => ((ulong)(MaxPriority - priority) << SequenceBits) | sequence;
 
-    /// <summary>The sequence number in a position.</summary>
     public static ulong SequenceOf(ulong position) => position & ((1UL << SequenceBits) - 1);
 
-    /// <summary>The priority in a position.</summary>
     public static int PriorityOf(ulong position) => MaxPriority - (int)(position >> SequenceBits);
 }

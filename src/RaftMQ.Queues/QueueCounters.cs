@@ -4,11 +4,8 @@ namespace RaftMQ.Queues;
 /// Counts the messages that have entered a queue, and those that have left it for each reason. At any time, Published = Accepted
 /// + Removed + Expired + Purged + Dropped + Moved + the messages that are still in the queue.
 /// </summary>
-/// <param name="Published">Messages that entered the queue.</param>
-/// <param name="Accepted">Messages that a consumer accepted.</param>
 /// <param name="Removed">Messages that were discarded, or removed at their deadline.</param>
 /// <param name="Expired">Messages whose time to live ended.</param>
-/// <param name="Purged">Messages that a purge removed.</param>
 /// <param name="Dropped">Messages that were removed because the queue was full.</param>
 /// <param name="Moved">Messages that moved to other queues, as dead letters or by a redrive to their source.</param>
 public readonly record struct QueueCounters(

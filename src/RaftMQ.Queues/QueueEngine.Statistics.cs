@@ -15,7 +15,7 @@ public sealed partial class QueueEngine
     /// <summary>The statistics of the queue with this id, or null if the queue does not exist.</summary>
     public QueueStatistics? StatisticsOf(uint queue) => _state.Queues.Find(queue)?.ToStatistics(CountedSince);
 
-    /// <summary>The layers of a queue. If the queue does not exist: those that it would get with a declaration.</summary>
+    /// <summary>The layers of a queue. For a missing queue, returns the layers that this declaration would give it.</summary>
     public SettingLayers LayersOf(QueueName name, QueueDeclaration declaration)
     {
         long steps = 0;
@@ -33,7 +33,6 @@ public sealed partial class QueueEngine
     }
 
     /// <summary>The statistics of an exchange, or null if the exchange does not exist.</summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="exchange">Empty for the default exchange.</param>
     public ExchangeStatistics? StatisticsOf(uint virtualHost, Utf8Text exchange) => exchange.IsEmpty
         ? _state.VirtualHosts.Find(virtualHost) is { } host ? StatisticsOfDefault(host) : null

@@ -11,7 +11,6 @@ public sealed partial class QueueEngine
     private RequestRules _rules;
     private StateHash _hash;
 
-    /// <summary>An engine that has applied nothing.</summary>
     public QueueEngine()
         : this(EngineState.New())
     {
@@ -19,7 +18,6 @@ public sealed partial class QueueEngine
 
     private QueueEngine(EngineState state) => Begin(state);
 
-    /// <summary>The index of the last entry applied.</summary>
     public ulong LastIndex => _state.LastIndex;
 
     /// <summary>The log time of the last entry applied, in milliseconds.</summary>
@@ -28,16 +26,13 @@ public sealed partial class QueueEngine
     /// <summary>The dates of all log times.</summary>
     public LogCalendar Calendar => _state.Calendar;
 
-    /// <summary>The limits in force.</summary>
     public EngineLimits Limits => _state.Limits;
 
-    /// <summary>The users, permissions and tokens.</summary>
     public Accounts Accounts => _state.Accounts;
 
     /// <summary>The sums of the message counters of all deleted queues.</summary>
     public QueueCounters DeletedQueues => _state.Deleted;
 
-    /// <summary>How many queues there are.</summary>
     public int QueueCount => (int)Used(Resource.Queues);
 
     /// <summary>
@@ -171,7 +166,6 @@ public sealed partial class QueueEngine
             : throw new FormatException($"the snapshot of the queues has the hash {actual:x16}, not {stateHash:x16}");
     }
 
-    /// <summary>The last run of a node, or null if it never had one.</summary>
     public RunInfo? LastRunOf(uint node) => _state.Runs.FindNode(node);
 
     /// <summary>
@@ -191,7 +185,6 @@ public sealed partial class QueueEngine
     /// The dead letters that wait for <see cref="Operations.RouteDeadLetters"/> to bring their headers, grouped by queue. Apply
     /// no entry while you enumerate.
     /// </summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="afterQueue">The list begins after the queue with this id, so that queues take turns.</param>
     public IEnumerable<Delivery> DeadLettersWithoutHeaders(uint virtualHost, uint afterQueue)
     {
@@ -210,10 +203,8 @@ public sealed partial class QueueEngine
     /// <summary>The runs that have not ended, one for each node at most.</summary>
     public IEnumerable<RunInfo> LiveRuns => _state.Runs.InOrder.Where(run => !run.HasEnded);
 
-    /// <summary>The run with this id, or null if it is not the last run of its node.</summary>
     public RunInfo? FindRun(uint id) => _state.Runs.FindRun(id);
 
-    /// <summary>The queue with this name, or null.</summary>
     public QueueInfo? FindQueue(QueueName name) => _state.Queues.Find(name)?.ToInfo();
 
     /// <summary>The stream with this name; null if the queue is missing or is no stream.</summary>
@@ -223,16 +214,13 @@ public sealed partial class QueueEngine
     public StreamView? FindStream(uint id) =>
         _state.Queues.Find(id) is { IsStream: true } queue ? new StreamView(queue, _state.NowMs) : null;
 
-    /// <summary>Whether any message in the queue with this id has a group.</summary>
     public bool HasGroups(uint id) => _state.Queues.Find(id)?.Messages.Groups is { Count: > 0 };
 
     /// <summary>The group of the message at a position; null if the message has no group.</summary>
     public GroupMember? GroupOf(QueueName name, ulong position) => _state.Queues.Find(name)?.Messages.Groups?.Find(position);
 
-    /// <summary>The name of the queue with this id, or null if the queue does not exist.</summary>
     public QueueName? NameOf(uint id) => _state.Queues.Find(id)?.Name;
 
-    /// <summary>The settings of the queue with this id, or null if the queue does not exist.</summary>
     public QueueSettings? SettingsOf(uint id) => _state.Queues.Find(id)?.Settings;
 
     /// <summary>
@@ -263,7 +251,6 @@ public sealed partial class QueueEngine
         .Where(queue => queue.IsDelayQueue)
         .Select(queue => (queue.Name, queue.Counts, queue.Messages.Retried + queue.Messages.Parked));
 
-    /// <summary>The counts of the queue with this name, or null if the queue does not exist.</summary>
     public MessageCounts? CountsOf(QueueName name) => _state.Queues.Find(name)?.Counts;
 
     /// <summary>
@@ -282,7 +269,6 @@ public sealed partial class QueueEngine
         .GroupBy(consumer => consumer.Queue, consumer => (long)consumer.Held)
         .Select(queue => (_state.Queues.Find(queue.Key)!.Name, queue.Sum()));
 
-    /// <summary>The counters of the queues that were deleted.</summary>
     public MessageCounts CountsOfDeleted => new() { Counters = _state.Deleted, Delivered = _state.DeliveredByDeleted };
 
     /// <summary>
@@ -353,7 +339,6 @@ public sealed partial class QueueEngine
     /// <summary>All virtual hosts, the default one first. The list is immutable, so any thread may read it.</summary>
     public VirtualHostList VirtualHosts() => _state.VirtualHosts.All;
 
-    /// <summary>The virtual host with this name, or null.</summary>
     public VirtualHostInfo? FindVirtualHost(Utf8Text name) => _state.VirtualHosts.Find(name)?.Info;
 
     /// <summary>
@@ -375,9 +360,7 @@ public sealed partial class QueueEngine
     /// Checks whether a virtual host may use more of a resource now. Returns the refusal that a request would get, or the default
     /// value if the amount is available.
     /// </summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
-    /// <param name="amount">The additional amount.</param>
     public RequestResult Check(uint virtualHost, Resource resource, long amount) => resource == Resource.MemoryBytes
         ? _state.CheckMemory(_state.VirtualHosts.FindOrDeleted(virtualHost), amount, Growth.Publish)
         : _state.Check(_state.VirtualHosts.FindOrDeleted(virtualHost), resource, amount);
@@ -388,7 +371,6 @@ public sealed partial class QueueEngine
     public IEnumerable<ExchangeInfo> Exchanges() =>
         _state.Topology.Exchanges.Where(exchange => !exchange.IsDeleted).Select(InfoOf);
 
-    /// <summary>The exchange with this name, or null.</summary>
     public ExchangeInfo? FindExchange(uint virtualHost, Utf8Text name) =>
         _state.Topology.Find(virtualHost, name) is { } exchange ? InfoOf(exchange) : null;
 
@@ -408,7 +390,6 @@ public sealed partial class QueueEngine
     public IEnumerable<BindingInfo> Bindings() =>
         _state.Topology.Bindings.Where(binding => !binding.IsDead).Select(binding => binding.ToInfo());
 
-    /// <summary>A policy or an operator policy, or null.</summary>
     public Policy? FindPolicy(uint virtualHost, Utf8Text name, bool isOperator = false) =>
         _state.Policies.Find(virtualHost, name, isOperator);
 

@@ -14,10 +14,8 @@ public sealed record QueueInfo(
     ulong NextSequence,
     int Consumers)
 {
-    /// <summary>The declaration, the overrides and the policies, from which the settings come.</summary>
     public SettingLayers Layers { get; init; } = new(QueueDeclaration.WithPresets(QueueType.Classic));
 
-    /// <summary>The type, the flags and the arguments.</summary>
     public QueueDeclaration Declaration => Layers.Declaration;
 
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
@@ -32,7 +30,6 @@ public sealed record QueueInfo(
     /// <summary>The name of the operator policy that applies to the queue; null for none.</summary>
     public Utf8Text? OperatorPolicy => Layers.OperatorPolicy?.Name;
 
-    /// <summary>How many consumers wait for messages.</summary>
     public int Subscribed { get; init; }
 
     /// <summary>Messages that wait for the next consumer.</summary>
@@ -56,7 +53,6 @@ public sealed record QueueInfo(
     /// <summary>The offsets of the oldest stored message and of the next message; null unless the queue is a stream.</summary>
     public (long First, long Next)? Offsets { get; init; }
 
-    /// <summary>The bytes of the messages in all states.</summary>
     public long Bytes { get; init; }
 
     /// <summary>The numbers of messages that were published, accepted, expired and so on since the queue was declared.</summary>

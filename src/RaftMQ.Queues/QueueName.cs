@@ -40,22 +40,17 @@ public readonly record struct QueueName(ReadOnlyMemory<byte> Utf8, uint VirtualH
         }
     }
 
-    /// <summary>Encodes a name as UTF-8.</summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     public static QueueName Of(string name, uint virtualHost = 0) => new(Encoding.UTF8.GetBytes(name), virtualHost);
 
     /// <summary>The name of the delay queue of an exchange.</summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     public static QueueName OfExchange(uint virtualHost, Utf8Text exchange) =>
         new(exchange.Bytes, virtualHost) { IsOfExchange = true };
 
-    /// <summary>Names are equal if all their values are.</summary>
     public bool Equals(QueueName other) =>
         VirtualHost == other.VirtualHost && IsOfExchange == other.IsOfExchange && Utf8.Span.SequenceEqual(other.Utf8.Span);
 
     /// <summary>A <see cref="KeyedHash"/>, which differs between processes.</summary>
     public override int GetHashCode() => KeyedHash.Of(Utf8.Span) + (int)VirtualHost;
 
-    /// <summary>The name as text.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Utf8.Span);
 }

@@ -56,7 +56,6 @@ public sealed record QueueSettings
     /// <summary>The maximum size of the bodies of all waiting messages together, in bytes. Null means no limit.</summary>
     public long? MaxBytes { get; init; }
 
-    /// <summary>What happens when the queue is full.</summary>
     public QueueOverflow Overflow { get; init; } = QueueOverflow.DropOldest;
 
     /// <summary>
@@ -104,7 +103,6 @@ public sealed record QueueSettings
     /// <summary>Whether the messages stay after they are read.</summary>
     public bool IsStream => Type == QueueType.Stream;
 
-    /// <summary>The value of one setting, as <see cref="SettingRow"/> describes it. Null for the dead-letter target.</summary>
     public long? this[QueueSetting setting] => SettingTable.Of(setting).Get(this);
 
     /// <summary>The values that a setting may have; an empty range for an unknown setting.</summary>
@@ -118,10 +116,8 @@ public sealed record QueueSettings
     /// </summary>
     public bool HidesFailures => this is { Type: QueueType.Classic, MaxFailures: 0, RetryDelayMs: 0 };
 
-    /// <summary>Whether a return counts as a failure.</summary>
     internal bool Counts(ReturnCause cause) => cause != ReturnCause.Nacked || CountedFailures == FailureCounting.AllReturns;
 
-    /// <summary>Whether a return waits for the retry delay.</summary>
     internal bool Delays(ReturnCause cause) => (DelayedReturns, cause)
         is (DelayedReturns.All, _)
         or (DelayedReturns.AllButDisconnects, not ReturnCause.Disconnected)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues;
 
 /// <summary>Identifies one delivery of one message of a queue.</summary>
-/// <param name="Position">The position of the message.</param>
 /// <param name="DeliveryCount">The number of this delivery of the message; 1 for the first delivery.</param>
 public readonly record struct Receipt(ulong Position, int DeliveryCount);

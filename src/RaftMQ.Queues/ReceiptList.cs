@@ -6,12 +6,10 @@ namespace RaftMQ.Queues;
 /// </summary>
 public readonly struct ReceiptList
 {
-    /// <summary>The maximum number of receipts in one settle request.</summary>
     public const int MaxReceipts = 10_000;
 
     private ReceiptList(ReadOnlyMemory<byte> encoded, int count) => (Encoded, Count) = (encoded, count);
 
-    /// <summary>The number of receipts.</summary>
     public int Count { get; }
 
     internal ReadOnlyMemory<byte> Encoded { get; }
@@ -32,7 +30,6 @@ public readonly struct ReceiptList
         return new ReceiptList(writer.Written, receipts.Length);
     }
 
-    /// <summary>Enumerates the receipts in order.</summary>
     public Enumerator GetEnumerator() => new(this);
 
     internal static ReceiptList Read(ref PayloadReader reader)
@@ -49,7 +46,6 @@ public readonly struct ReceiptList
         return new ReceiptList(reader.Since(start), count);
     }
 
-    /// <summary>Reads the receipts in order.</summary>
     public ref struct Enumerator
     {
         private PayloadReader _reader;
@@ -61,10 +57,8 @@ public readonly struct ReceiptList
             _left = list.Count;
         }
 
-        /// <summary>The receipt that the last <see cref="MoveNext"/> read.</summary>
         public Receipt Current { get; private set; }
 
-        /// <summary>Reads the next receipt, if there is one.</summary>
         public bool MoveNext()
         {
             if (_left == 0)

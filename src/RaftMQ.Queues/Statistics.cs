@@ -13,7 +13,6 @@ namespace RaftMQ.Queues;
 public readonly record struct DeliveryCounters(
     long Pushed, long PushedAutoAck, long Pulled, long PulledAutoAck, long Redelivered, long AutoAccepted)
 {
-    /// <summary>All deliveries.</summary>
     public long Total => Pushed + PushedAutoAck + Pulled + PulledAutoAck;
 
     internal DeliveryCounters Plus(in DeliveryCounters other) => new(
@@ -22,12 +21,9 @@ public readonly record struct DeliveryCounters(
 }
 
 /// <summary>The counters and sizes of a queue at one moment.</summary>
-/// <param name="Id">The id of the queue.</param>
-/// <param name="VirtualHost">The id of its virtual host.</param>
 /// <param name="CountedSince">See <see cref="QueueEngine.CountedSince"/>.</param>
 public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong CountedSince)
 {
-    /// <summary>The numbers of messages.</summary>
     public Depth Messages { get; init; }
 
     /// <summary>The sizes of the message bodies, in bytes.</summary>
@@ -39,7 +35,6 @@ public readonly record struct QueueStatistics(uint Id, uint VirtualHost, ulong C
     /// <summary>See <see cref="QueueCounters.Accepted"/>. This counter is replicated.</summary>
     public long Accepted { get; init; }
 
-    /// <summary>The deliveries, by their kind.</summary>
     public DeliveryCounters Deliveries { get; init; }
 
     /// <summary>The accounted memory of the queue with its messages and consumers, in bytes. Bodies are on disk.</summary>
@@ -79,7 +74,6 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
     /// <summary>The sum of the three states and the waiting dead letters. Other delayed messages do not count.</summary>
     public long Total => Ready + Held + Parked + DeadLetters;
 
-    /// <summary>The sum for each state.</summary>
     public Depth Plus(in Depth other) => new(Ready + other.Ready, Held + other.Held, Parked + other.Parked)
     {
         Blocked = Blocked + other.Blocked,
@@ -90,7 +84,6 @@ public readonly record struct Depth(long Ready, long Held, long Parked)
 
 /// <summary>The counters of an exchange that clients have published to.</summary>
 /// <param name="Id">The id of the exchange; 0 for a default exchange.</param>
-/// <param name="VirtualHost">The id of its virtual host.</param>
 /// <param name="Name">Empty for a default exchange.</param>
 /// <param name="Published">Messages that clients have published to the exchange.</param>
 /// <param name="Enqueued">Copies of these messages in queues.</param>
@@ -116,12 +109,9 @@ public record struct HostCounters
     /// <summary>Messages that a consumer accepted.</summary>
     public long Accepted { get; internal set; }
 
-    /// <summary>The deliveries, by their kind.</summary>
     public DeliveryCounters Deliveries { get; internal set; }
 
-    /// <summary>Queues that were created.</summary>
     public long QueuesCreated { get; internal set; }
 
-    /// <summary>Queues that were deleted.</summary>
     public long QueuesDeleted { get; internal set; }
 }

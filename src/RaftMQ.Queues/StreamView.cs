@@ -27,7 +27,6 @@ public readonly struct StreamView
     /// <summary>The stored offsets by the names of their readers. Any thread may keep and read this table.</summary>
     public ImmutableSortedDictionary<Utf8Text, long> StoredOffsets => _queue.Offsets.ByName;
 
-    /// <summary>The offset of the message at a <see cref="Position"/>.</summary>
     public static long OffsetOf(ulong position) => (long)Position.SequenceOf(position) - 1;
 
     /// <summary>
@@ -43,7 +42,7 @@ public readonly struct StreamView
             return low;
         }
 
-        // Every message before low is too early, and no message from high on is.
+        // Invariant: all messages before low are too early, and all messages from high on are late enough.
         while (low < high)
         {
             long middle = low + ((high - low) / 2);

@@ -21,7 +21,6 @@ public sealed class VirtualHostList : IReadOnlyList<VirtualHostInfo>
     /// <inheritdoc/>
     public VirtualHostInfo this[int index] => _hosts[index];
 
-    /// <summary>The virtual host with this id, or null.</summary>
     public VirtualHostInfo? Find(uint id)
     {
         Dictionary<uint, int> places = _placeById ??= Enumerable.Range(0, Count).ToDictionary(place => _hosts[place].Id);

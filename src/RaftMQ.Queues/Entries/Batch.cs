@@ -28,7 +28,6 @@ public readonly struct Batch
     /// <summary>The sequence number of the batch in its run, from 1; 0 for an entry that belongs to no run.</summary>
     public ulong Number { get; }
 
-    /// <summary>The number of requests.</summary>
     public int Count { get; }
 
     /// <summary>
@@ -73,7 +72,6 @@ public readonly struct Batch
     /// <summary>Reads the requests of an entry that was validated before.</summary>
     internal static Enumerator RequestsOf(ReadOnlyMemory<byte> payload) => new(payload, isChecked: true);
 
-    /// <summary>Reads the requests in order.</summary>
     public Enumerator GetEnumerator() => RequestsOf(_payload);
 
     /// <summary>
@@ -89,7 +87,6 @@ public readonly struct Batch
         }
     }
 
-    /// <summary>Reads the requests of a batch in order.</summary>
     public struct Enumerator
     {
         private readonly ReadOnlyMemory<byte> _payload;
@@ -100,16 +97,13 @@ public readonly struct Batch
         internal Enumerator(ReadOnlyMemory<byte> payload, bool isChecked, int start = HeaderBytes) =>
             (_payload, _isChecked, _offset) = (payload, isChecked, start);
 
-        /// <summary>The request that the last <see cref="MoveNext"/> read.</summary>
         public Request Current { get; private set; }
 
-        /// <summary>The user who sent <see cref="Current"/>.</summary>
         internal Utf8Text User { get; private set; }
 
         /// <summary>Whether all requests up to now could be read.</summary>
         internal bool IsValid { get; private set; } = true;
 
-        /// <summary>Reads the next request, if there is one.</summary>
         public bool MoveNext()
         {
             if (_offset == _payload.Length || !IsValid)

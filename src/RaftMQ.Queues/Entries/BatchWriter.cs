@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Entries;
 /// <summary>Packs requests of one node into log entries.</summary>
 public sealed class BatchWriter
 {
-    /// <summary>The maximum number of requests of a batch.</summary>
     public const int MaxRequests = 1_024;
 
     /// <summary>The default size limit for a batch of several requests: 256 KiB.</summary>
@@ -21,10 +20,8 @@ public sealed class BatchWriter
 
     private readonly PayloadWriter _writer = new();
 
-    /// <summary>The user of the last request of this batch.</summary>
     private string _user = "";
 
-    /// <summary>An empty batch.</summary>
     public BatchWriter() => _writer.Bytes(Header);
 
     /// <summary>
@@ -32,7 +29,6 @@ public sealed class BatchWriter
     /// </summary>
     public int MaxBytes { get; init; } = DefaultMaxBytes;
 
-    /// <summary>The number of requests in the current batch.</summary>
     public int Count { get; private set; }
 
     /// <summary>Adds a request.</summary>
@@ -54,7 +50,6 @@ public sealed class BatchWriter
 
     /// <summary>Adds all requests of a list.</summary>
     /// <param name="requests">The output of <see cref="RequestList.Complete"/>.</param>
-    /// <param name="count">The number of requests in the list.</param>
     /// <param name="user">The user who sent the requests, at most <see cref="MaxUserBytes"/>; empty for the node itself.</param>
     /// <returns>False if the requests do not fit: complete this batch first.</returns>
     public bool TryAddList(ReadOnlySpan<byte> requests, int count, string user = "")

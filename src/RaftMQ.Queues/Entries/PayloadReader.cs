@@ -25,7 +25,6 @@ internal ref struct PayloadReader
 
     public readonly bool IsAtEnd => Offset == _bytes.Length;
 
-    /// <summary>The offset at which the input ends.</summary>
     public readonly int Length => _bytes.Length;
 
     public void Require(bool condition) => IsValid &= condition;

@@ -11,7 +11,9 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
     /// </summary>
     private const int LargeBytes = 32 * 1024;
 
-    /// <summary>The size of the length of a large message: three bytes hold 16 KiB to 2 MiB.</summary>
+    /// <summary>
+    /// The bytes that <see cref="BeginSized"/> reserves for a length prefix. Three bytes hold lengths from 16 KiB to 2 MiB.
+    /// </summary>
     private const int UsualPrefixBytes = 3;
 
     private byte[] _bytes = new byte[capacity];
@@ -48,7 +50,6 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
         return written;
     }
 
-    /// <summary>Removes everything from an offset on.</summary>
     public void Truncate(int count) => Count = count;
 
     /// <summary>Begins fields whose total length will precede them as a <see cref="Number"/>.</summary>
@@ -79,7 +80,6 @@ internal sealed class PayloadWriter(int capacity = 64, int largestKeptBytes = 2 
 
     public void Flag(bool value) => Byte(value ? (byte)1 : (byte)0);
 
-    /// <summary>Writes two flags into one byte.</summary>
     public void Flags(bool first, bool second) => Byte((byte)((first ? 1 : 0) | (second ? 2 : 0)));
 
     /// <summary>Writes a number that is not negative.</summary>

@@ -24,7 +24,6 @@ public readonly struct Request
     /// <summary>The index of the request in the batch, from 0.</summary>
     public int Place { get; }
 
-    /// <summary>The kind of the operation.</summary>
     public OperationKind Kind { get; }
 
     /// <summary>The client's idempotency key: a repeated request with this key is not executed again. Empty for none.</summary>
@@ -40,7 +39,6 @@ public readonly struct Request
     /// <summary>The encoded operation. A repeated request has the same bytes.</summary>
     internal ReadOnlySpan<byte> OperationBytes => _payload.Span[_start..];
 
-    /// <summary>A reader at the first field of the operation, after the kind.</summary>
     internal PayloadReader Reader => new(_payload, _start + 1);
 
     internal OperationType Type => OperationType.Find(Kind)!;

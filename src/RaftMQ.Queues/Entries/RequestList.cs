@@ -19,7 +19,6 @@ public sealed class RequestList
     /// <summary>The number of requests, at most <see cref="BatchWriter.MaxRequests"/>.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The bytes of all requests.</summary>
     public int Bytes => _requests.Count;
 
     /// <summary>Adds a request. The list keeps no reference to the memory of the operation.</summary>

@@ -5,7 +5,6 @@ namespace RaftMQ.Queues;
 /// declarations before it submits the first.
 /// </summary>
 /// <param name="Resource">The kind of the definition.</param>
-/// <param name="Amount">The amount of this resource.</param>
 /// <param name="MemoryBytes">The amount of <see cref="Resource.MemoryBytes"/>.</param>
 public readonly record struct DefinitionSize(Resource Resource, int Amount, int MemoryBytes)
 {
@@ -18,7 +17,6 @@ public readonly record struct DefinitionSize(Resource Resource, int Amount, int 
     /// <summary>The most bytes that the ids and the lengths take in <see cref="Binding.Identity"/>.</summary>
     private const int BindingHeadBytes = 16;
 
-    /// <summary>The size of a queue.</summary>
     public static DefinitionSize Of(QueueName name, SettingLayers layers) =>
         new(Resource.Queues, 1, QueueTable.MemoryBytesOf(name, layers));
 
@@ -35,12 +33,16 @@ public readonly record struct DefinitionSize(Resource Resource, int Amount, int 
         Binding.AmountOf(source, routingKey),
         Binding.MemoryBytesOf(routingKey, arguments, BindingHeadBytes + routingKey.Bytes.Length + arguments.Encoded.Length));
 
-    /// <summary>The size of a policy.</summary>
     public static DefinitionSize Of(Policy policy) => new(Resource.Policies, 1, policy.MemoryBytes);
 
-    /// <summary>What a policy counts towards <see cref="EngineLimits.MaxWorkPerRequest"/> in its virtual host.</summary>
+    /// <summary>
+    /// The steps of <see cref="Work"/> that the policy adds to each declaration in its virtual host. The sum over all policies
+    /// must stay within <see cref="EngineLimits.MaxWorkPerRequest"/>.
+    /// </summary>
     public static long WorkToMatch(Policy policy) => policy.MaxWorkToMatch;
 
-    /// <summary>The memory that a virtual host must be allowed, so that definitions may fill the given bytes.</summary>
+    /// <summary>
+    /// The memory limit that a virtual host needs for definitions of this size, including the reserve that must stay free.
+    /// </summary>
     public static long WithReserve(long bytes) => bytes + EngineState.ReserveOf(bytes, Growth.Definition);
 }

@@ -5,7 +5,6 @@ public sealed class LimitChanges
 {
     private readonly NumberedValues _values;
 
-    /// <summary>No change.</summary>
     public LimitChanges()
         : this([])
     {
@@ -32,7 +31,6 @@ public sealed class LimitChanges
     }
 
     /// <summary>Changes one limit.</summary>
-    /// <returns>This object.</returns>
     /// <exception cref="ArgumentOutOfRangeException"><see cref="EngineLimits.RangeOf"/> does not allow the value.</exception>
     public LimitChanges Set(EngineLimit limit, long value)
     {
@@ -40,7 +38,6 @@ public sealed class LimitChanges
         return this;
     }
 
-    /// <summary>The new values, for logs and tests.</summary>
     public override string ToString() => string.Join(", ", _values.Select(pair => $"{(EngineLimit)pair.Key} = {pair.Value}"));
 
     internal EngineLimits ApplyTo(EngineLimits limits)

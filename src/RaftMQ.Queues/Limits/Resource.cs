@@ -5,7 +5,6 @@ namespace RaftMQ.Queues;
 /// <summary>A resource that tenants share and that a limit applies to. The numbers are part of the log format.</summary>
 public enum Resource : byte
 {
-    /// <summary>No resource.</summary>
     None = 0,
 
     /// <summary>All queues, including exclusive queues.</summary>
@@ -26,7 +25,6 @@ public enum Resource : byte
     /// <summary>The bytes of messages in the log. A body counts once, however many queues have it.</summary>
     Bytes = 6,
 
-    /// <summary>Policies and operator policies.</summary>
     Policies = 7,
 
     /// <summary>The message ids that queues remember to find duplicates.</summary>
@@ -73,13 +71,10 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
         new(Resource.Offsets, "stored offsets", EngineLimit.MaxOffsets),
     ];
 
-    /// <summary>The rows of the resources that the engine counts.</summary>
     public static IReadOnlyList<ResourceRow> OfEngine { get; } = [.. All.Where(row => row.ClusterLimit != EngineLimit.None)];
 
-    /// <summary>The rows of the limits that a virtual host may have.</summary>
     public static IReadOnlyList<ResourceRow> OfVirtualHost { get; } = [.. OfEngine, Of(Resource.Connections)];
 
-    /// <summary>The rows of the limits that a user may have.</summary>
     public static IReadOnlyList<ResourceRow> OfUser { get; } = [Of(Resource.Connections), Of(Resource.Channels)];
 
     /// <summary>The name of the resource in JSON, for example <c>queues</c>.</summary>
@@ -88,6 +83,5 @@ public sealed record ResourceRow(Resource Resource, string Unit, EngineLimit Clu
     /// <summary>The name of the resource's limit for a virtual host or a user, for example <c>maxQueues</c>.</summary>
     public string LimitName { get; } = $"max{Resource}";
 
-    /// <summary>The row of a resource other than <see cref="Resource.None"/>.</summary>
     public static ResourceRow Of(Resource resource) => All[(int)resource - 1];
 }

@@ -31,7 +31,6 @@ public sealed class ResourceLimits : IEquatable<ResourceLimits>
         return new ResourceLimits(values);
     }
 
-    /// <summary>Returns a copy of these limits with a change applied.</summary>
     public ResourceLimits After(ResourceLimits change) =>
         new(Copy(_values.Where(pair => !change._values.ContainsKey(pair.Key)).Concat(change._values)
             .Where(pair => pair.Value is not null)));

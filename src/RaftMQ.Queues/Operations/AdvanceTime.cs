@@ -7,8 +7,8 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct AdvanceTime : IOperation<AdvanceTime>
 {
     /// <summary>
-    /// The log time since which the leader has served clients without a break. A queue is unused only from this time on, because
-    /// its clients may have been unable to connect before.
+    /// The log time since which the leader has served clients without a break. The idle time of a queue counts only from then,
+    /// because its clients may have been unable to connect before.
     /// </summary>
     public long ServingSinceMs { get; init; }
 

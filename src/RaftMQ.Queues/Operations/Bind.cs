@@ -4,16 +4,12 @@ namespace RaftMQ.Queues.Operations;
 /// Adds or removes a binding, which routes messages from an exchange to a queue or to another exchange. The operation is
 /// idempotent: adding an existing binding or removing a missing binding changes nothing.
 /// </summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Exchange">The source exchange.</param>
-/// <param name="Target">The queue or exchange that gets the messages.</param>
 /// <param name="RoutingKey">The routing key, or the pattern for a topic exchange.</param>
 public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text Target, Utf8Text RoutingKey) : IOperation<Bind>
 {
     /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
-    /// <summary>Whether the target is an exchange.</summary>
     public bool ToExchange { get; init; }
 
     /// <summary>
@@ -22,7 +18,6 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// </summary>
     public FieldTable Arguments { get; init; }
 
-    /// <summary>Whether the binding is removed instead of added.</summary>
     public bool Removes { get; init; }
 
     /// <summary>The id of the requesting session within the sender's run; 0 for none.</summary>

@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Changes limits of a virtual host. The new limits apply to later requests; nothing that already exceeds them is removed.
 /// </summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Changes">The new values; null removes a limit. Other limits stay.</param>
 public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes)
     : IOperation<ChangeVirtualHostLimits>

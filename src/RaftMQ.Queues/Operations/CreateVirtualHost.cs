@@ -48,7 +48,6 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
         Tags = reader.Flag() ? reader.String() : null,
     };
 
-    /// <summary>Returns a copy of a new or existing virtual host, with the values of this operation.</summary>
     internal VirtualHostInfo ApplyTo(VirtualHostInfo host) => host with
     {
         DefaultQueueType = DefaultQueueType ?? host.DefaultQueueType,

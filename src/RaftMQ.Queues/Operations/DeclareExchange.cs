@@ -1,7 +1,6 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Creates an exchange. If the exchange exists with equal settings, nothing changes.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings)
     : IOperation<DeclareExchange>
 {

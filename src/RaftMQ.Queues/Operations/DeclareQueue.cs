@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Operations;
 /// Creates a queue. If the queue exists with an equivalent declaration, nothing changes, but the queue counts as used. A
 /// declaration with presets names no flags and arguments, so only its type is compared.
 /// </summary>
-/// <param name="Declaration">The type and arguments of the queue.</param>
 /// <param name="Owner">For an exclusive queue: the id of the owning session within the sender's run. Otherwise 0.</param>
 public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Declaration, uint Owner = 0)
     : IOperation<DeclareQueue>

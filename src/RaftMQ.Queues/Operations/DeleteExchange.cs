@@ -1,7 +1,6 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Deletes an exchange with all its bindings.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange) : IOperation<DeleteExchange>
 {
     /// <summary>Whether the request is refused if the exchange is the source of a binding.</summary>

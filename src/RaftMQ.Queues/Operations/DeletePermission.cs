@@ -1,8 +1,6 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Revokes the access of a user to a virtual host.</summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>
 {
     /// <inheritdoc/>

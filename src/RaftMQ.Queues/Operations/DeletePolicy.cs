@@ -1,11 +1,7 @@
 namespace RaftMQ.Queues.Operations;
 
-/// <summary>Deletes a policy.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Policy">The name of the policy.</param>
 public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : IOperation<DeletePolicy>
 {
-    /// <summary>Whether the name refers to an operator policy.</summary>
     public bool IsOperator { get; init; }
 
     /// <inheritdoc/>

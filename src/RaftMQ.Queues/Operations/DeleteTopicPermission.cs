@@ -1,8 +1,6 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Removes topic permissions. The user may then use all routing keys.</summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Exchange">The name of the exchange; null for all exchanges.</param>
 public readonly record struct DeleteTopicPermission(string User, uint VirtualHost, string? Exchange)
     : IOperation<DeleteTopicPermission>

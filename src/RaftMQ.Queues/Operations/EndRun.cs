@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>
 /// Ends a run: its later batches are skipped, its consumers return their messages, and its exclusive queues are deleted.
 /// </summary>
-/// <param name="Run">The id of the run.</param>
 public readonly record struct EndRun(uint Run) : IOperation<EndRun>
 {
     /// <inheritdoc/>

@@ -58,10 +58,8 @@ internal interface IOperation<TSelf> : IOperation
 /// operation changes only single messages or consumers.</param>
 public readonly record struct OperationTraits(Placement Placement, ResultKind? KeyedResult, bool IsAudited)
 {
-    /// <summary>Whether a request with the operation may have an idempotency key.</summary>
     public bool MayHaveKey => KeyedResult is not null;
 
-    /// <summary>The traits of a kind that this program knows.</summary>
     public static OperationTraits Of(OperationKind kind) => OperationType.Find(kind)!.Traits;
 }
 

@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Operations;
 /// Stores a message in each queue that its exchange routes it to. The default exchange has an empty name and routes to the queue
 /// whose name is the routing key.
 /// </summary>
-/// <param name="Content">Exchange, routing key, properties and body.</param>
 public readonly record struct Publish(MessageContent Content) : IOperation<Publish>
 {
     private const byte HasTimeToLive = 1;
@@ -16,7 +15,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     private const byte HasHeaderKeys = 64;
     private const byte HasStrictness = 128;
 
-    /// <summary>The id of the virtual host.</summary>
     public uint VirtualHost { get; init; }
 
     /// <summary>Messages with a higher priority are delivered first. A queue caps the priority at its own maximum.</summary>
@@ -51,8 +49,8 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     public bool MayBePartial { get; init; }
 
     /// <summary>
-    /// Whether the publish is refused where RabbitMQ would accept it in vain: with options that a stream ignores, or with a body
-    /// that exceeds the byte limit of a queue all by itself.
+    /// Whether to refuse a publish that RabbitMQ would accept without the wanted effect: a publish with options that a stream
+    /// ignores, or with a body that alone exceeds the byte limit of a queue.
     /// </summary>
     public bool IsStrict { get; init; }
 

@@ -9,7 +9,6 @@ namespace RaftMQ.Queues.Operations;
 /// an idempotency key is remembered. Otherwise 0 means forever, which needs a <see cref="Consumer"/>.</param>
 public readonly record struct Receive(QueueName Queue, int MaxMessages, long LeaseMs) : IOperation<Receive>
 {
-    /// <summary>The maximum number of messages for one receive request.</summary>
     public const int HighestMaxMessages = 1_000;
 
     /// <summary>

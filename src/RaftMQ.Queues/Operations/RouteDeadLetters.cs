@@ -8,7 +8,6 @@ namespace RaftMQ.Queues.Operations;
 /// that is not next in its queue is skipped, so the operation is idempotent.</param>
 public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> Letters) : IOperation<RouteDeadLetters>
 {
-    /// <summary>The maximum number of dead letters of one operation.</summary>
     public const int MaxLetters = 256;
 
     /// <inheritdoc/>
@@ -54,7 +53,5 @@ public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> 
 }
 
 /// <summary>A dead letter that waits in its queue, with its headers.</summary>
-/// <param name="Queue">The id of the queue.</param>
-/// <param name="Position">The position of the dead letter in the queue.</param>
 /// <param name="Properties">The <see cref="MessageContent.Properties"/> of the dead letter.</param>
 public readonly record struct DeadLetterHeaders(uint Queue, ulong Position, ReadOnlyMemory<byte> Properties);

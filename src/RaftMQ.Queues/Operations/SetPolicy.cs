@@ -4,8 +4,9 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
 {
     /// <summary>
-    /// A policy can free space, so a full disk accepts a policy whose name, pattern and keys have this size together.
-    /// So the policies that a cluster allows by default fit into the reserve (docs/decisions/0009).
+    /// The largest policy (name, pattern and keys, in bytes) that a node with a full disk accepts. Small policies must pass,
+    /// because a policy can free space. At this size, the default number of policies fits into the disk reserve
+    /// (docs/decisions/0009).
     /// </summary>
     private const int MaxBytesOnFullDisk = 512;
 

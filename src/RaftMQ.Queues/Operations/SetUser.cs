@@ -1,7 +1,6 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>Creates or changes a user.</summary>
-/// <param name="Condition">The precondition of the change.</param>
 public readonly record struct SetUser(string Name, UserCondition Condition = UserCondition.Always) : IOperation<SetUser>
 {
     /// <summary>The new role; null keeps the current role.</summary>

@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 /// <param name="Queue">The id of the queue, as in the delivery. So a late receipt never matches a new queue with the same
 /// name.</param>
-/// <param name="Outcome">What happens to the messages.</param>
 /// <param name="Receipts">1 to 10,000 receipts.</param>
 public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptList Receipts) : IOperation<Settle>
 {

@@ -6,7 +6,6 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Prefetch">The maximum number of messages that the consumer holds at a time, 0 to 65,535.</param>
 public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Session, int Prefetch) : IOperation<Subscribe>
 {
-    /// <summary>The highest prefetch.</summary>
     public const int MaxPrefetch = ushort.MaxValue;
 
     /// <summary>

@@ -12,7 +12,6 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     /// </summary>
     public const int MaxOperations = 1_000;
 
-    /// <summary>The maximum number of publishes of a transaction.</summary>
     public const int MaxPublishes = 10_000;
 
     /// <summary>The maximum number of receipts in all settle operations together.</summary>

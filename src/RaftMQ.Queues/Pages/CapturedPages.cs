@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Pages;
 /// <param name="Hash">The sum of the hashes of the items.</param>
 internal readonly record struct CapturedPages<TKey, TValue>(Page<TKey, TValue>? Root, long Count, ulong Hash)
 {
-    /// <summary>The items in order.</summary>
     public IEnumerable<(TKey Key, TValue Value)> Items()
     {
         foreach (Page<TKey, TValue> leaf in Leaves())
@@ -16,7 +15,6 @@ internal readonly record struct CapturedPages<TKey, TValue>(Page<TKey, TValue>? 
         }
     }
 
-    /// <summary>The leaves in order.</summary>
     public IEnumerable<Page<TKey, TValue>> Leaves()
     {
         var waiting = new Stack<Page<TKey, TValue>>();

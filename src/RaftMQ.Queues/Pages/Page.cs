@@ -9,10 +9,8 @@ internal sealed class Page<TKey, TValue>
     /// <summary>The maximum number of items in a leaf, and of children of a branch.</summary>
     public const int MaxItems = 64;
 
-    /// <summary>A leaf with room for <paramref name="capacity"/> items.</summary>
     public Page(int capacity) => (Keys, Values) = (new TKey[capacity], new TValue[capacity]);
 
-    /// <summary>A branch.</summary>
     public Page() => (Keys, Values, Children) = (new TKey[MaxItems], [], new Page<TKey, TValue>[MaxItems]);
 
     public TKey[] Keys { get; private set; }
@@ -45,7 +43,6 @@ internal sealed class Page<TKey, TValue>
         Count++;
     }
 
-    /// <summary>Removes an item.</summary>
     public void Close(int index)
     {
         Count--;
@@ -79,7 +76,6 @@ internal sealed class Page<TKey, TValue>
         Count += count;
     }
 
-    /// <summary>Removes all items from an index on.</summary>
     public void Truncate(int count)
     {
         if (Children is not null)
@@ -94,7 +90,6 @@ internal sealed class Page<TKey, TValue>
         Count = count;
     }
 
-    /// <summary>Swaps the items with another leaf.</summary>
     public void Swap(Page<TKey, TValue> other)
     {
         (Keys, other.Keys) = (other.Keys, Keys);

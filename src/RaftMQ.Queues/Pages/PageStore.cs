@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Pages;
 /// Allocates pages and pools unused pages, so that steady traffic causes no garbage collection. Leaves have room for 4, 16 or 64
 /// items, so small queues stay small.
 /// </summary>
-/// <param name="versions">Tells which leaves a capture can see.</param>
 /// <param name="maxFreeItems">The maximum total capacity of the pooled leaves, in items.</param>
 internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxFreeItems)
 {
@@ -57,11 +56,9 @@ internal sealed class PageStore<TKey, TValue>(CaptureVersions versions, int maxF
         return Register(leaf);
     }
 
-    /// <summary>An empty branch.</summary>
     public Page<TKey, TValue> Branch() =>
         Register(_freeBranches.TryPop(out Page<TKey, TValue>? branch) ? branch : new Page<TKey, TValue>());
 
-    /// <summary>Returns a page to the pool.</summary>
     public void Free(Page<TKey, TValue> page)
     {
         if (page.Children is not null)

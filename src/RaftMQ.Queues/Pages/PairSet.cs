@@ -10,13 +10,10 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 
     public bool IsEmpty => _pairs.Count == 0;
 
-    /// <summary>Adds a new pair.</summary>
     public void Add(ulong first, ulong second) => _pairs.Add(new Pair(first, second), default);
 
-    /// <summary>Removes an existing pair.</summary>
     public void Remove(ulong first, ulong second) => _pairs.Remove(new Pair(first, second));
 
-    /// <summary>Removes all pairs at once.</summary>
     public void Clear() => _pairs.Clear();
 
     public bool TryGetFirst(out Pair pair) => _pairs.TryGetFirst(out pair, out _);
@@ -32,7 +29,6 @@ internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
     public bool TryGetWithin(ulong first, ulong second, out Pair pair) =>
         TryGetFrom(first, second, out pair) && pair.First == first;
 
-    /// <summary>All pairs in order.</summary>
     public IEnumerable<Pair> Pairs() => _pairs.Capture().Items().Select(item => item.Key);
 
     /// <summary>The empty value that is stored with each pair.</summary>

@@ -3,13 +3,15 @@ namespace RaftMQ.Queues.Pages;
 internal sealed partial class SortedPages<TKey, TValue>
 {
     /// <summary>
-    /// The rule for the lowest fill: any six neighbours in a branch need six pages, or would leave fewer than
-    /// <see cref="Slack"/> places free in five. So pages are at least 80 % full on average, for any order of changes.
-    /// <see cref="Footprint"/> relies on that. The rule also holds for the children of a branch that has fewer than six.
+    /// The window for the minimum fill. Any six neighbouring pages are repacked into five if at least <see cref="Slack"/> slots
+    /// would stay free. So pages are at least 80 % full on average, for any order of changes, and <see cref="Footprint"/> relies
+    /// on that. The rule also holds for a branch with fewer than six children.
     /// </summary>
     private const int Neighbours = 6;
 
-    /// <summary>Without this margin, inserts and removals in turn would split and repack the same pages each time.</summary>
+    /// <summary>
+    /// Hysteresis: without this margin, alternating inserts and removals would split and repack the same pages each time.
+    /// </summary>
     private const int Slack = 8;
 
     /// <summary>
@@ -18,7 +20,6 @@ internal sealed partial class SortedPages<TKey, TValue>
     /// </summary>
     private const int ShrinkFactor = 4;
 
-    /// <summary>Adds an item with a new key.</summary>
     public void Add(TKey key, in TValue value)
     {
         _root = _root is null ? store.Leaf(1) : Writable(_root);
@@ -34,7 +35,6 @@ internal sealed partial class SortedPages<TKey, TValue>
         Account(key, value, 1);
     }
 
-    /// <summary>Gives an existing key another value.</summary>
     public void Replace(TKey key, in TValue value)
     {
         Invariant.Require(_root is not null, "only an existing item is replaced");
@@ -51,8 +51,6 @@ internal sealed partial class SortedPages<TKey, TValue>
         Account(key, value, 1);
     }
 
-    /// <summary>Removes an existing item.</summary>
-    /// <returns>The value of the removed item.</returns>
     public TValue Remove(TKey key)
     {
         Invariant.Require(_root is not null, "only an existing item is removed");

@@ -20,14 +20,12 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     /// <summary>The sum of the hashes of the items.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>Removes all items at once.</summary>
     public void Clear()
     {
         store.CountItems(identity == 0 ? 0 : -Count, -Bytes);
         (_root, Count, Bytes, Hash) = (null, 0, 0, 0);
     }
 
-    /// <summary>Finds the value of a key.</summary>
     public bool TryGet(TKey key, out TValue value)
     {
         bool isThere = TryGetFrom(key, out TKey found, out value) && found.CompareTo(key) == 0;
@@ -35,7 +33,6 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         return isThere;
     }
 
-    /// <summary>Finds the first item.</summary>
     public bool TryGetFirst(out TKey key, out TValue value)
     {
         Page<TKey, TValue>? page = _root;

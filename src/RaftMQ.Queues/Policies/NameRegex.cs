@@ -165,8 +165,6 @@ internal enum StateKind
     NoLookaround,
 }
 
-/// <param name="Kind">What the state checks.</param>
-/// <param name="Next">The state that follows.</param>
 /// <param name="Other">The second state that follows a split, or the program of a lookaround.</param>
 /// <param name="Bytes">The bytes that the state reads.</param>
 internal readonly record struct RegexState(StateKind Kind, int Next, int Other = 0, Bits Bytes = default);

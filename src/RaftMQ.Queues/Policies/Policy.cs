@@ -3,22 +3,17 @@ namespace RaftMQ.Queues;
 /// <summary>RabbitMQ's <c>apply-to</c>. The numbers are part of the log format.</summary>
 public enum PolicyScope : byte
 {
-    /// <summary>Queues of all types.</summary>
     Queues = 0,
 
     /// <summary>Queues and exchanges.</summary>
     All = 1,
 
-    /// <summary>Exchanges of all types.</summary>
     Exchanges = 2,
 
-    /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
     ClassicQueues = 3,
 
-    /// <summary>Queues of <see cref="QueueType.Quorum"/>.</summary>
     QuorumQueues = 4,
 
-    /// <summary>Queues of <see cref="QueueType.Stream"/>.</summary>
     Streams = 5,
 }
 
@@ -26,7 +21,6 @@ public enum PolicyScope : byte
 /// Gives settings to all queues and exchanges whose names match a pattern. If several policies match, the policy with the highest
 /// priority wins. Among equal priorities, the policy whose name sorts first wins. <c>Define</c> completes a new policy.
 /// </summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Name">The name, which is unique among the policies, or among the operator policies, of the virtual host.</param>
 /// <param name="Pattern">A regular expression of at most <see cref="MaxPatternBytes"/>.</param>
 public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, long Priority, PolicyScope Scope)
@@ -45,7 +39,6 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>The keys and values as the client wrote them.</summary>
     public FieldTable Definition { get; private init; }
 
-    /// <summary>The settings that the keys name.</summary>
     public SettingChanges Settings => Keys.Settings;
 
     /// <summary>
@@ -129,7 +122,10 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
         Field? Find(RabbitKey key) => fields.TryGetValue(key.Name, out Field field) ? field : null;
     }
 
-    /// <summary>Returns this policy with the keys for some settings. Of two keys, the one that more types have wins.</summary>
+    /// <summary>
+    /// Returns this policy with the keys that express the settings. If a setting has two keys, uses the key that more queue types
+    /// support.
+    /// </summary>
     /// <inheritdoc cref="Define(FieldTable, out string)"/>
     public Policy? Define(SettingChanges settings, out string? error)
     {

@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Properties;
 /// <summary>The header <c>x-delay</c>, which a delayed exchange obeys (docs/decisions/0061).</summary>
 public static class DelayHeader
 {
-    /// <summary>The name of the header.</summary>
     public static ReadOnlySpan<byte> Name => "x-delay"u8;
 
     /// <summary>

@@ -26,7 +26,6 @@ internal struct FieldReader(ReadOnlyMemory<byte> encoded)
         return true;
     }
 
-    /// <summary>Reads the next type and value.</summary>
     public bool TryReadValue(out char type, out ReadOnlyMemory<byte> value)
     {
         (type, value) = (default, default);

@@ -7,10 +7,8 @@ namespace RaftMQ.Queues.Properties;
 /// <param name="encoded">The encoded fields, without the table's length prefix.</param>
 public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<FieldTable>
 {
-    /// <summary>The encoded fields, without the table's length prefix.</summary>
     public ReadOnlyMemory<byte> Encoded => encoded;
 
-    /// <summary>Whether there is no field.</summary>
     public bool IsEmpty => encoded.IsEmpty;
 
     /// <summary>The rest of the encoded table, starting at the first invalid field; empty if all fields are valid.</summary>
@@ -56,16 +54,13 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
         return new FieldTable(writer.Written);
     }
 
-    /// <summary>Tables are equal if their bytes are.</summary>
     public bool Equals(FieldTable other) => encoded.Span.SequenceEqual(other.Encoded.Span);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is FieldTable other && Equals(other);
 
-    /// <summary>Whether both tables have the same bytes.</summary>
     public static bool operator ==(FieldTable left, FieldTable right) => left.Equals(right);
 
-    /// <summary>Whether the bytes of the tables differ.</summary>
     public static bool operator !=(FieldTable left, FieldTable right) => !left.Equals(right);
 
     /// <summary>A hash code that is the same in every process.</summary>
@@ -74,7 +69,6 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
     /// <summary>Reads the fields in order, up to the first invalid field.</summary>
     public Enumerator GetEnumerator() => new(encoded);
 
-    /// <summary>Reads the fields in order.</summary>
     public struct Enumerator
     {
         private FieldReader _reader;
@@ -82,10 +76,8 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
 
         internal Enumerator(ReadOnlyMemory<byte> encoded) => _reader = new FieldReader(encoded);
 
-        /// <summary>The field that the last <see cref="MoveNext"/> read.</summary>
         public readonly Field Current => _current;
 
-        /// <summary>Reads the next field, if there is one.</summary>
         public bool MoveNext() => _reader.TryRead(out _current);
     }
 }

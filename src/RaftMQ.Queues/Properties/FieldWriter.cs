@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Properties;
 
-/// <summary>Writes AMQP's fields.</summary>
 internal sealed class FieldWriter
 {
     private readonly MemoryStream _bytes = new();

@@ -26,7 +26,6 @@ public sealed record MessageProperties
     private const int ShortText = -1;
     private const int LongText = -2;
 
-    /// <summary>The media type of the body.</summary>
     public string? ContentType { get; init; }
 
     /// <summary>The encoding of the body, for example gzip.</summary>
@@ -38,13 +37,11 @@ public sealed record MessageProperties
     /// <summary>1 for a transient message, 2 for a persistent one.</summary>
     public byte? DeliveryMode { get; init; }
 
-    /// <summary>The priority that the publisher asked for.</summary>
     public byte? Priority { get; init; }
 
     /// <summary>Correlates a reply with its request.</summary>
     public string? CorrelationId { get; init; }
 
-    /// <summary>The queue for a reply.</summary>
     public string? ReplyTo { get; init; }
 
     /// <summary>The time to live in milliseconds, as text.</summary>
@@ -59,10 +56,8 @@ public sealed record MessageProperties
     /// <summary>The application's name for the type of the message.</summary>
     public string? Type { get; init; }
 
-    /// <summary>The user who published the message.</summary>
     public string? UserId { get; init; }
 
-    /// <summary>The application that published the message.</summary>
     public string? AppId { get; init; }
 
     /// <summary>The cluster id. AMQP 0-9-1 does not use this property, but the broker preserves it.</summary>

@@ -4,8 +4,6 @@ namespace RaftMQ.Queues.Results;
 /// A delivery of a message. Every node computes the delivery; only the holder's node sends the message to the client.
 /// </summary>
 /// <param name="Holder">The consumer or receive request that has the message; see <see cref="Queues.Holder"/>.</param>
-/// <param name="Queue">The id of the queue.</param>
-/// <param name="Position">The position of the message in the queue.</param>
 /// <param name="Message">The message after the delivery. <see cref="Message.DeliveryCount"/> is part of the receipt.</param>
 public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position, Message Message)
 {
@@ -15,13 +13,12 @@ public readonly record struct Delivery(ulong Holder, uint Queue, ulong Position,
     /// </summary>
     public Origin? Origin { get; init; }
 
-    /// <summary>The type of the queue.</summary>
     public QueueType QueueType { get; init; }
 
     /// <inheritdoc cref="QueueSettings.HidesFailures"/>
     public bool HidesFailures { get; init; }
 
-    /// <summary>Whether the message was read from a stream. Then it has no holder, and only one node knows of it.</summary>
+    /// <summary>Whether the message was read from a stream. Such a delivery has no holder, and is not replicated.</summary>
     public bool IsOfStream => QueueType == QueueType.Stream;
 
     /// <summary>The offset of the message in its stream; null for other queues.</summary>

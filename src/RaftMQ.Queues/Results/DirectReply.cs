@@ -6,16 +6,13 @@ namespace RaftMQ.Queues.Results;
 /// </summary>
 /// <param name="Node">The node that the client is connected to.</param>
 /// <param name="Name">The name that the node gave the client.</param>
-/// <param name="Content">The message. Its memory belongs to the log entry.</param>
 public readonly record struct DirectReply(uint Node, Utf8Text Name, MessageContent Content)
 {
     /// <summary>The prefix of a reply's routing key. The node id, a dot and the name follow.</summary>
     public const string Prefix = "amq.rabbitmq.reply-to.";
 
-    /// <summary>The routing key that addresses a client.</summary>
     public static string KeyOf(uint node, string name) => $"{Prefix}{node}.{name}";
 
-    /// <summary>Whether a routing key begins with <see cref="Prefix"/>.</summary>
     public static bool HasPrefix(ReadOnlySpan<byte> routingKey) => routingKey.StartsWith("amq.rabbitmq.reply-to."u8);
 
     /// <summary>Parses the routing key of a message that was published to the default exchange.</summary>

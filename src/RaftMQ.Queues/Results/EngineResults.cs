@@ -73,7 +73,6 @@ public sealed class EngineResults
     public long WorkOf(int first, int count) =>
         count == 0 ? 0 : _workUpTo[first + count - 1] - (first == 0 ? 0 : _workUpTo[first - 1]);
 
-    /// <summary>Resets the results for the next batch.</summary>
     internal void Clear()
     {
         (Run, Batch, IsSkipped, IsCut, Work) = (0, 0, false, false, 0);
@@ -107,7 +106,6 @@ public sealed class EngineResults
     internal void AddReady(uint queue) => _readyQueues.Add(queue);
 }
 
-/// <summary>The outcome of an attempt to send a dead letter.</summary>
 internal enum DeadLetterOutcome : byte
 {
     Sent,

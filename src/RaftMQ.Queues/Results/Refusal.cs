@@ -3,25 +3,20 @@ namespace RaftMQ.Queues.Results;
 /// <summary>Why a request was refused. A refused request changes nothing.</summary>
 public enum Refusal : byte
 {
-    /// <summary>The request was executed.</summary>
     None = 0,
 
     /// <summary>The name of the queue is not valid; see <see cref="QueueName.IsValid"/>.</summary>
     InvalidName,
 
-    /// <summary>There is no such virtual host.</summary>
     NoSuchVirtualHost,
 
-    /// <summary>There is no such exchange.</summary>
     NoSuchExchange,
 
-    /// <summary>There is no such queue.</summary>
     NoSuchQueue,
 
     /// <summary>The queue exists, but the request required a new queue.</summary>
     QueueExists,
 
-    /// <summary>The run has no such consumer.</summary>
     NoSuchConsumer,
 
     /// <summary>The queue belongs to another session.</summary>
@@ -39,7 +34,6 @@ public enum Refusal : byte
     /// </summary>
     LimitReached,
 
-    /// <summary>The run already has a consumer with this id.</summary>
     ConsumerExists,
 
     /// <summary>
@@ -91,7 +85,6 @@ public enum Refusal : byte
     /// <summary>There are too many virtual hosts. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyVirtualHosts,
 
-    /// <summary>There is no such policy.</summary>
     NoSuchPolicy,
 
     /// <summary>A receipt of a transaction is no longer valid.</summary>
@@ -109,19 +102,15 @@ public enum Refusal : byte
     /// </summary>
     TooMuchWork,
 
-    /// <summary>There is no such user.</summary>
     NoSuchUser,
 
-    /// <summary>A user of this name exists.</summary>
     UserExists,
 
-    /// <summary>There is no such token.</summary>
     NoSuchToken,
 
     /// <summary>There are too many users, permissions or tokens. <see cref="RequestResult.Limit"/> is the limit.</summary>
     TooManyAccounts,
 
-    /// <summary>The virtual host with this name is being deleted.</summary>
     VirtualHostBeingDeleted,
 
     /// <summary>
@@ -139,7 +128,6 @@ public enum Refusal : byte
     /// <summary>The operation would remove or move messages of a stream.</summary>
     IsStream,
 
-    /// <summary>The operation needs a stream.</summary>
     NotStream,
 
     /// <summary>A strict publish has a delay, a priority or a time to live, but only streams would get the message.</summary>
@@ -148,13 +136,10 @@ public enum Refusal : byte
     /// <summary>The stream has not reached the offset. <see cref="RequestResult.Limit"/> is its next offset.</summary>
     OffsetAfterEnd,
 
-    /// <summary>The stream stores no offset under this name.</summary>
     NoSuchOffset,
 
-    /// <summary>The queue has no message with this handle.</summary>
     NoSuchMessage,
 
-    /// <summary>A client holds the message.</summary>
     MessageHeld,
 
     /// <summary>Only a message that is parked or waits for a retry can be redriven.</summary>

@@ -16,10 +16,8 @@ public readonly record struct RequestResult
     /// <summary>Restores a value that <see cref="State.KeyResult"/> has stored as its <see cref="IdAndCount"/>.</summary>
     internal RequestResult(ResultKind kind, uint id, int count) => (Kind, _id, _count) = (kind, id, count);
 
-    /// <summary>Which value the result holds.</summary>
     public ResultKind Kind { get; private init; }
 
-    /// <summary>Why the request was refused, or <see cref="Refusal.None"/>.</summary>
     public Refusal Refusal { get; init; }
 
     /// <summary>

@@ -103,7 +103,6 @@ public readonly record struct Changed(uint Id, bool HasEffect);
 /// request.</param>
 public readonly record struct Purged(uint QueueId, int Messages, ulong ContinueBelow = 0, ulong ContinueFrom = 0)
 {
-    /// <summary>Whether no further request is needed.</summary>
     public bool IsComplete => ContinueBelow == 0;
 }
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>The bindings of a direct exchange, by routing key.</summary>
 internal sealed class DirectBindings : IBindingIndex
 {
     private readonly Dictionary<Utf8Text, HashSet<Binding>> _byKey = [];

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Routing;
 
-/// <summary>The bindings of a fanout exchange. Every binding matches.</summary>
 internal sealed class FanoutBindings : IBindingIndex
 {
     private readonly HashSet<Binding> _all = [];

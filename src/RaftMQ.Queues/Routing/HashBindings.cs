@@ -53,8 +53,8 @@ internal sealed class HashBindings(ExchangeSettings settings) : IBindingIndex
     }
 
     /// <summary>
-    /// The bindings that own buckets, each with the end of its range. A dead binding owns none, because its messages would be
-    /// lost. In a consistent-hash exchange, only the oldest binding to each target owns buckets.
+    /// The bindings that own buckets, each with the end of its range. A dead binding owns no buckets, because its messages would
+    /// be lost. In a consistent-hash exchange, only the oldest binding to each target owns buckets.
     /// </summary>
     private List<(Binding Binding, long End)> Ranges()
     {

@@ -9,8 +9,6 @@ namespace RaftMQ.Queues.Routing;
 internal readonly record struct Route(bool HasExchange, long Steps, bool NeedsHeaders = false, long DelayMs = 0);
 
 /// <summary>The parts of a published message or a dead letter that decide its route.</summary>
-/// <param name="VirtualHost">The id of the virtual host.</param>
-/// <param name="Exchange">The first exchange; empty for the default exchange.</param>
 /// <param name="Properties">The properties in AMQP's encoding; null if they are not known.</param>
 /// <param name="HasMoreKeys">Whether the headers CC and BCC are routing keys, too.</param>
 /// <param name="DeadLetter">The origin of a dead letter or a due message; otherwise null. Headers exchanges also match the death

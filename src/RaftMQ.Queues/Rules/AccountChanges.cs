@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes the operations on users, permissions and tokens.</summary>
 internal sealed class AccountChanges(EngineState state, RequestScope scope)
 {
     private Accounts Accounts => state.Accounts;
@@ -93,7 +92,6 @@ internal sealed class AccountChanges(EngineState state, RequestScope scope)
         ? Refused(Refusal.NoSuchToken)
         : Change(Accounts with { TokenSet = Accounts.TokenSet.Without(delete.Id) });
 
-    /// <summary>Removes the permissions and topic permissions in a virtual host that was deleted.</summary>
     public void RemovePermissionsIn(uint virtualHost)
     {
         Accounts rest = Accounts.WithoutPermissions(permission => permission.VirtualHost == virtualHost)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Adds new messages to queues.</summary>
 internal sealed class Arrivals(EngineState state, RequestScope scope, Grouping grouping)
 {
     /// <summary>A quorum queue has 32 strict priorities, as in RabbitMQ 4.3.</summary>

@@ -6,8 +6,6 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Assignment(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
 {
-    /// <summary>Serves the queues that the request changed.</summary>
-    /// <param name="work">The budget, in units of work.</param>
     public void ServeChanged(int work)
     {
         while (scope.TryTakeChanged(out Queue? queue))

@@ -226,7 +226,8 @@ internal sealed class DeadLetters(
             return routed == 0 ? DeadLetterOutcome.Unroutable : DeadLetterOutcome.Duplicate;
         }
 
-        // A free consumer is no reason to exceed a limit here, because thousands of messages may be due before it gets one.
+        // Unlike a dead letter, a due message may not exceed the limit of a queue that has a free consumer. Thousands of messages
+        // may become due before that consumer gets its next delivery.
         bool MustWaitFor(Queue to) =>
             space.CheckQueue(to, message.BodyLength).Refusal != Refusal.None && !Space.DeadLettersRefused(to);
         _owed.Clear();

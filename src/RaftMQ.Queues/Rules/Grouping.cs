@@ -7,11 +7,14 @@ namespace RaftMQ.Queues.Rules;
 /// </summary>
 internal sealed class Grouping(EngineState state, RequestScope scope)
 {
-    /// <summary>Bounds the work of a step. With two, a group fills the places of a raised limit as it moves.</summary>
+    /// <summary>
+    /// The most blocked messages that one step activates. With two instead of one, a group gradually reaches a limit that was
+    /// raised.
+    /// </summary>
     private const int MaxActivations = 2;
 
     /// <summary>
-    /// Makes a detached message ready, isolated or blocked. A message that returns gives up its place, too. Otherwise several
+    /// Makes a detached message ready, isolated or blocked. A returning message first gives up its active slot. Otherwise several
     /// returning messages would exceed a limit that was lowered meanwhile.
     /// </summary>
     public void Join(Queue queue, ulong position, in Message message)
@@ -35,7 +38,9 @@ internal sealed class Grouping(EngineState state, RequestScope scope)
         Activate(queue, member.Group);
     }
 
-    /// <summary>Gives the place of a message to the next one of its group. Called when it is removed or parked.</summary>
+    /// <summary>
+    /// Passes the active slot of a message to the next message of its group. Called when the message is removed or parked.
+    /// </summary>
     public void Leave(Queue queue, ulong position)
     {
         if (queue.Messages.Groups is { } groups && groups.Find(position) is { } member)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes the operations on virtual hosts, limits and policies.</summary>
 internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope, AccountChanges accounts, Cleanup cleanup)
 {
     public RequestResult Execute(in CreateVirtualHost create)

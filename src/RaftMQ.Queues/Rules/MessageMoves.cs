@@ -175,7 +175,8 @@ internal sealed class MessageMoves(EngineState state, RequestScope scope, DeadLe
         {
             scope.Work += Work.Visit;
 
-            // In a delay queue, an older message may have become due since the headers were read. It stops no other message.
+            // In a delay queue, an older message may have become due since the headers were read. That message does not block the
+            // others, so the order is not checked.
             if (state.Queues.Find(letter.Queue) is { NextDeadLetterMs: long.MaxValue } queue
                 && queue.Messages.TryGetFirstOf(
                     Holder.DeadLetter, queue.IsDelayQueue ? letter.Position : 0, out StoredMessage first)

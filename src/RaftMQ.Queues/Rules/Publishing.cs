@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Publish"/>.</summary>
 internal sealed class Publishing(
     EngineState state, RequestScope scope, Router router, Space space, Arrivals arrivals, Deduplication deduplication)
 {

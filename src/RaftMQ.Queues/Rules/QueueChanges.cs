@@ -1,9 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>
-/// Executes the operations on whole queues, such as <see cref="DeclareQueue"/>, <see cref="ChangeQueue"/> and
-/// <see cref="DeleteQueue"/>.
-/// </summary>
 internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     public RequestResult Execute(in DeclareQueue declare)
@@ -39,7 +35,6 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         return new RequestResult { Declared = new(queue.Id, isNew) };
     }
 
-    /// <summary>Checks an operation on an existing queue.</summary>
     public RequestResult Check(QueueName name, uint session) => new()
     {
         Refusal = state.Queues.Find(name) is not { } queue ? Refusal.NoSuchQueue

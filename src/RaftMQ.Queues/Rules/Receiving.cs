@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Receive"/>.</summary>
 internal sealed class Receiving(EngineState state, RequestScope scope, MessageMoves moves, Grouping grouping)
 {
     public RequestResult Execute(in Receive receive)

@@ -8,7 +8,6 @@ internal sealed class RequestScope
     /// <summary>The run of the batch; 0 if the batch has no run.</summary>
     public uint Run { get; set; }
 
-    /// <summary>The index of the request in its entry.</summary>
     public int Place { get; private set; }
 
     /// <inheritdoc cref="Entries.Request.Epoch"/>

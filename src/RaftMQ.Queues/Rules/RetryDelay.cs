@@ -7,7 +7,6 @@ internal static class RetryDelay
     /// The delay in milliseconds. Without a factor, it grows in equal steps, as in RabbitMQ 4.3. With a factor, a deterministic
     /// jitter subtracts up to a quarter, so that messages that failed together do not return together.
     /// </summary>
-    /// <param name="queue">The id of the queue.</param>
     /// <param name="failures">How often the message has failed; at least 1.</param>
     public static long Of(QueueSettings settings, uint queue, ulong position, int failures)
     {

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="OpenRun"/>, <see cref="EndRun"/> and <see cref="EndSession"/>.</summary>
 internal sealed class Runs(EngineState state, RequestScope scope, Subscribing subscribing, QueueRemoval removal)
 {
     public RequestResult Execute(in OpenRun open)

@@ -14,7 +14,6 @@ internal sealed class Space(EngineState state)
     /// </summary>
     private (long Added, long Freed) _plannedMemory;
 
-    /// <summary>How many queues a transaction changes.</summary>
     public int PlannedQueues => _planned.Count;
 
     /// <summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Subscribe"/>, <see cref="SetPrefetch"/> and <see cref="Cancel"/>.</summary>
 internal sealed class Subscribing(EngineState state, RequestScope scope, MessageMoves moves)
 {
     public RequestResult Execute(in Subscribe subscribe)
@@ -12,7 +11,7 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
 
         Queue queue = state.Queues.Find(subscribe.Queue)!;
 
-        // The consumer of a stream is never free. Its node reads the messages, and keeps its prefetch.
+        // A consumer of a stream never gets deliveries here. Its node reads the messages and applies the prefetch.
         var consumer = new Consumer(
             Holder.Of(scope.Run, subscribe.Consumer),
             Holder.Of(scope.Run, subscribe.Session),

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes the operations on exchanges and bindings.</summary>
 internal sealed class TopologyChanges(EngineState state, RequestScope scope, QueueRemoval removal)
 {
     private Topology Topology => state.Topology;
@@ -74,7 +73,7 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         return new RequestResult { ExchangeDeleted = new(bindings) };
     }
 
-    /// <summary>Lets the delay queue of a deleted exchange be served, which deletes the queue if it is empty.</summary>
+    /// <summary>Marks the delay queue of a deleted exchange as changed, so that the queue is deleted if it is empty.</summary>
     public void OnDeleted(Exchange exchange)
     {
         if (state.Queues.Find(exchange.DelayQueue) is { } delayQueue)

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Rules;
 
-/// <summary>Executes <see cref="Transaction"/>.</summary>
 internal sealed class Transactions(EngineState state, RequestScope scope, Settling settling, Publishing publishing, Space space)
 {
     private readonly HashSet<(uint Queue, ulong Position)> _settled = [];

@@ -12,13 +12,11 @@ public enum SettingOrigin
     /// <summary>An argument or a flag of the declaration.</summary>
     Argument,
 
-    /// <summary>The policy of the queue.</summary>
     Policy,
 
     /// <summary>See <see cref="SettingLayers.Overrides"/>.</summary>
     Override,
 
-    /// <summary>The operator policy of the queue.</summary>
     OperatorPolicy,
 }
 
@@ -28,10 +26,8 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
     /// <summary>The values that were set above the declaration and the policy. Never modify this object.</summary>
     public SettingChanges Overrides { get; init; } = SettingChanges.None;
 
-    /// <summary>The policy that applies to the queue, if any.</summary>
     public Policy? Policy { get; init; }
 
-    /// <summary>The operator policy that applies to the queue, if any.</summary>
     public Policy? OperatorPolicy { get; init; }
 
     /// <summary>These layers with more overrides, or fewer. A setting that the type of the queue lacks is not stored.</summary>
@@ -53,7 +49,7 @@ public sealed record SettingLayers(QueueDeclaration Declaration)
         {
             (RabbitKey key, SettingRow? row) = SettingTable.Keys.First(each => each.Key.Name == name);
 
-            // These two keys have no row. They are limits, and are compared as the time to live is.
+            // These two keys have no row in the table. They are limits, so they merge like the time to live.
             row = key == SettingTable.RetryMin || key == SettingTable.RetryMax ? SettingTable.Of(QueueSetting.TimeToLiveMs) : row;
             bool keeps = row is { IsLimit: true } && fields.TryGetValue(name, out Field first)
                 && row.IsLower(key.Values.Read(KeyValues.Of(first)), key.Values.Read(KeyValues.Of(field)));
@@ -105,10 +101,9 @@ public sealed class EffectiveSettings
         }
     }
 
-    /// <summary>The value of each setting.</summary>
     public QueueSettings Values { get; private set; }
 
-    /// <summary>The arguments and settings that cannot act, in words for the user.</summary>
+    /// <summary>The arguments and settings that have no effect, each with a text for the user.</summary>
     public IEnumerable<string> Idle =>
     [
         .. _layers.Declaration.ArgumentsWithoutEffect(),
@@ -120,12 +115,11 @@ public sealed class EffectiveSettings
     public static QueueSettings DefaultsOf(QueueType type) =>
         type == QueueType.Classic ? Classic : type == QueueType.Quorum ? Quorum : Stream;
 
-    /// <summary>The layer that has given the setting its value.</summary>
     public SettingOrigin OriginOf(QueueSetting setting) => _origins[(int)setting];
 
     /// <summary>
-    /// The first override that cannot act after a change: the type of the queue lacks the setting, or the value needs another
-    /// setting. Null if all can act. An older override counts only if it could act before.
+    /// The first override that has no effect after a change: the queue type lacks the setting, or the value needs another
+    /// setting. Null if all have an effect. An older override is reported only if it had an effect before.
     /// </summary>
     public SettingRow? FirstIdleAfter(SettingChanges change)
     {
@@ -138,7 +132,7 @@ public sealed class EffectiveSettings
         });
     }
 
-    /// <summary>Whether somebody has set a value that cannot act.</summary>
+    /// <summary>Whether the setting has an explicit value that has no effect.</summary>
     private bool IsIdle(SettingRow row) => OriginOf(row.Setting) > SettingOrigin.Preset && row.Needs?.IsMissing(Values) == true;
 
     private static long? Lowest(IEnumerable<KeySettings?> layers, Func<KeySettings, long?> get) =>
@@ -164,13 +158,13 @@ public sealed class EffectiveSettings
     {
         (not SettingOrigin.Argument, _) => true,
 
-        // The retention of a policy wins even if it keeps more.
+        // As in RabbitMQ, the retention of a policy wins even if it is longer.
         (_, QueueType.Stream) when row.Setting is QueueSetting.TimeToLiveMs or QueueSetting.MaxBytes => true,
         (_, QueueType.Quorum) when row.Merge == SettingMerge.PolicyInQuorumQueue => true,
         _ => row.IsLimit && row.IsLower(value, row.Get(Values)),
     };
 
-    /// <summary>Expresses the delayed retry of RabbitMQ 4.3 in the settings of the one retry delay.</summary>
+    /// <summary>Translates the delayed retry of RabbitMQ 4.3 into our settings for the retry delay.</summary>
     private void TranslateDelayedRetry()
     {
         KeySettings?[] layers = [_layers.Declaration.Keys, _layers.Policy?.Keys, _layers.OperatorPolicy?.Keys];

@@ -10,7 +10,6 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// <summary>The maximum size of <see cref="Arguments"/>, in bytes.</summary>
     public const int MaxArgumentBytes = 16 * 1024;
 
-    /// <summary>The argument that names the type.</summary>
     public const string TypeArgument = "x-queue-type";
 
     private static readonly QueueDeclaration[] _withPresets = Array.ConvertAll(
@@ -20,7 +19,6 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
             HasPresets = true,
         });
 
-    /// <summary>The type, which selects the defaults and the rules.</summary>
     public QueueType Type => type;
 
     /// <summary>The arguments as the client wrote them, with the type; at most <see cref="MaxArgumentBytes"/>.</summary>
@@ -53,7 +51,6 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// <summary>A durable queue with the presets, and with no argument but its type.</summary>
     public static QueueDeclaration WithPresets(QueueType type) => _withPresets[(int)type];
 
-    /// <summary>The name of a type, for example <c>quorum</c>.</summary>
     public static string NameOf(QueueType type) => $"{type}".ToLowerInvariant();
 
     /// <summary>The type with a name; null if there is none.</summary>
@@ -126,7 +123,6 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// <inheritdoc/>
     public override int GetHashCode() => Identity.GetHashCode();
 
-    /// <summary>The type and the values of the arguments, for logs and tests.</summary>
     public override string ToString() => $"{type}: {(HasPresets ? "presets" : Keys.Settings)}";
 
     internal void Write(PayloadWriter writer)

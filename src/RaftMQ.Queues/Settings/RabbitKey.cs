@@ -4,16 +4,12 @@ namespace RaftMQ.Queues;
 [Flags]
 public enum Targets
 {
-    /// <summary>No queue and no exchange.</summary>
     None = 0,
 
-    /// <summary>Queues of <see cref="QueueType.Classic"/>.</summary>
     Classic = 1 << QueueType.Classic,
 
-    /// <summary>Queues of <see cref="QueueType.Quorum"/>.</summary>
     Quorum = 1 << QueueType.Quorum,
 
-    /// <summary>Queues of <see cref="QueueType.Stream"/>.</summary>
     Stream = 1 << QueueType.Stream,
 
     /// <summary>All queues except streams.</summary>
@@ -22,7 +18,6 @@ public enum Targets
     /// <summary>Queues of all types, including streams.</summary>
     AllQueues = Queues | Stream,
 
-    /// <summary>Exchanges of all types.</summary>
     Exchanges = 8,
 }
 
@@ -33,10 +28,8 @@ public enum KeyUse
     /// <summary>In the arguments of a queue, with the prefix <c>x-</c>.</summary>
     Argument = 1,
 
-    /// <summary>In a policy.</summary>
     PolicyKey = 2,
 
-    /// <summary>In an operator policy.</summary>
     OperatorKey = 4,
 
     /// <summary>RabbitMQ 4 removed this key. Only imports accept it.</summary>
@@ -56,18 +49,14 @@ public enum KeyUse
 
 /// <summary>An argument of a queue, or a key of a policy, as RabbitMQ clients write it.</summary>
 /// <param name="Name">The key in a policy.</param>
-/// <param name="Use">Where the key may be written.</param>
-/// <param name="Values">The values that the key accepts.</param>
 /// <param name="Types">The queue types that have the argument.</param>
 public sealed record RabbitKey(string Name, KeyUse Use, KeyValues Values, Targets Types = Targets.Queues)
 {
-    /// <summary>The name of the argument.</summary>
     public string Argument { get; } = "x-" + Name;
 
     /// <summary>The queue types that a policy with this key can apply to. Other types ignore the whole policy.</summary>
     public Targets PolicyTypes { get; init; } = Types;
 
-    /// <summary>The flag of a queue type.</summary>
     public static Targets TargetOf(QueueType type) => (Targets)(1 << (int)type);
 
     internal bool IsArgumentOf(QueueType type) => Use.HasFlag(KeyUse.Argument) && Types.HasFlag(TargetOf(type));
@@ -128,7 +117,6 @@ internal sealed record KeySettings(SettingChanges Settings, Utf8Text? DeadLetter
 
 /// <summary>The values of a <see cref="RabbitKey"/>, and their translation to the value of a setting.</summary>
 /// <param name="Allowed">The allowed values in words, for errors.</param>
-/// <param name="Accepts">Checks a value.</param>
 /// <param name="Read">Translates an accepted value.</param>
 /// <param name="Write">Translates back; null if the key cannot express the value.</param>
 public sealed record KeyValues(string Allowed, Func<object?, bool> Accepts, Func<object?, long?> Read, Func<long, object?> Write)

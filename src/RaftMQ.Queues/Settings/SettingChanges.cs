@@ -6,7 +6,6 @@ public sealed class SettingChanges : IEquatable<SettingChanges>
     /// <summary>The dead-letter target is no number. If it is named, it has the value null here.</summary>
     private readonly NumberedValues _values;
 
-    /// <summary>No values yet.</summary>
     public SettingChanges()
         : this([])
     {
@@ -14,7 +13,6 @@ public sealed class SettingChanges : IEquatable<SettingChanges>
 
     private SettingChanges(NumberedValues values) => _values = values;
 
-    /// <summary>Whether this object names no setting.</summary>
     public bool IsEmpty => _values.Count == 0;
 
     /// <summary>The dead-letter target; null if there is none, or if this object does not name it.</summary>
@@ -56,21 +54,18 @@ public sealed class SettingChanges : IEquatable<SettingChanges>
         return this;
     }
 
-    /// <summary>Sets the dead-letter target, and returns this object. Null means no target.</summary>
     public SettingChanges SetDeadLetters(DeadLetterTarget? target)
     {
         DeadLetters = target;
         return Set(QueueSetting.DeadLetters, null);
     }
 
-    /// <summary>Whether this object has a value for a setting.</summary>
     public bool Names(QueueSetting setting) => _values.ContainsKey((byte)setting);
 
     /// <summary>Whether a setting that this object names has the same value in the settings.</summary>
     public bool AgreesWith(QueueSettings settings, QueueSetting setting) =>
         setting == QueueSetting.DeadLetters ? DeadLetters == settings.DeadLetters : _values[(byte)setting] == settings[setting];
 
-    /// <summary>Returns the settings with these values.</summary>
     public QueueSettings ApplyTo(QueueSettings settings) => Values.Aggregate(
         Names(QueueSetting.DeadLetters) ? settings with { DeadLetters = DeadLetters } : settings,
         (changed, each) => each.Row.With(changed, each.Value));
@@ -85,13 +80,14 @@ public sealed class SettingChanges : IEquatable<SettingChanges>
     /// <inheritdoc/>
     public override int GetHashCode() => Count;
 
-    /// <summary>The values, for logs and tests.</summary>
     public override string ToString() => string.Join(", ", Values.Select(each =>
         $"{each.Row.Setting} = {(each.Row.Setting == QueueSetting.DeadLetters ? DeadLetters : (object?)each.Value)}"));
 
     internal bool TryGet(QueueSetting setting, out long? value) => _values.TryGetValue((byte)setting, out value);
 
-    /// <summary>A new object with these values, then the later ones, as far as they pass a filter.</summary>
+    /// <summary>
+    /// A new object with these values, overwritten by the later values. Only the settings that pass the filter are kept.
+    /// </summary>
     internal SettingChanges Then(SettingChanges later, Func<SettingRow, bool> keeps)
     {
         var both = new SettingChanges();

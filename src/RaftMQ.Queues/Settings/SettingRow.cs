@@ -20,8 +20,6 @@ public enum SettingMerge
 /// One setting of a queue. The value is always a number: 0 or 1 for a flag, and an index into <see cref="Words"/> for a choice.
 /// </summary>
 /// <param name="Range">The allowed values. Only null for the dead-letter target, which is not a number.</param>
-/// <param name="Get">Reads the value.</param>
-/// <param name="With">Returns a copy of the given settings in which this setting has a new value.</param>
 public sealed record SettingRow(
     QueueSetting Setting, ValueRange Range, Func<QueueSettings, long?> Get, Func<QueueSettings, long?, QueueSettings> With)
 {
@@ -37,7 +35,7 @@ public sealed record SettingRow(
     /// <summary>The queue types that have the setting. The other types keep its default.</summary>
     public Targets Types { get; init; } = Targets.Queues;
 
-    /// <summary>Another setting without which some values cannot act, and the test for such a value.</summary>
+    /// <summary>A setting that this setting depends on, and the test for whether it is missing.</summary>
     public (string What, Func<QueueSettings, bool> IsMissing)? Needs { get; init; }
 
     /// <summary>Which value wins if both an argument and a policy have one.</summary>
@@ -46,16 +44,13 @@ public sealed record SettingRow(
     /// <summary>The arguments and policy keys for this setting.</summary>
     public ImmutableArray<RabbitKey> Keys { get; init; } = [];
 
-    /// <summary>Whether the setting is a boolean.</summary>
     public bool IsFlag => Words.IsEmpty && Range is { Min: 0, Max: 1 };
 
     /// <summary>Whether the setting is a limit, so that the lowest value wins.</summary>
     internal bool IsLimit => Merge is SettingMerge.Lower or SettingMerge.LowerAboveZero;
 
-    /// <summary>Whether queues of a type have the setting.</summary>
     public bool IsOf(QueueType type) => Types.HasFlag(RabbitKey.TargetOf(type));
 
-    /// <summary>Whether a limit is stricter than another one.</summary>
     internal bool IsLower(long? one, long? other) => !IsNoLimit(one) && (IsNoLimit(other) || one < other);
 
     private bool IsNoLimit(long? value) => value is null || (value == 0 && Merge == SettingMerge.LowerAboveZero);

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>A queue at one moment.</summary>
 internal sealed class CapturedQueue(Queue queue)
 {
     public QueueRecord Record { get; } = QueueRecord.Of(queue);

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.Snapshots;
 
-/// <summary>The snapshot format of a <see cref="RunInfo"/>.</summary>
 internal static class RunFormat
 {
     public static void Write(PayloadWriter writer, RunInfo run)

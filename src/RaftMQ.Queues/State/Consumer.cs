@@ -6,8 +6,6 @@ namespace RaftMQ.Queues.State;
 /// <param name="id">run &lt;&lt; 32 | id within the run.</param>
 /// <param name="session">The id of the session. The lower 32 bits are 0 if the consumer has no session.</param>
 /// <param name="since">The creation order: an older consumer has a lower value.</param>
-/// <param name="queue">The id of the queue.</param>
-/// <param name="priority">Consumers with a higher priority are served first.</param>
 /// <param name="isExclusive">Whether the queue refuses other consumers.</param>
 internal sealed class Consumer(ulong id, ulong session, ulong since, uint queue, long priority, bool isExclusive)
 {

@@ -4,9 +4,6 @@ namespace RaftMQ.Queues.State;
 /// The replicated fields of a consumer, in 56 bytes. The other fields of <see cref="Consumer"/> are derived. There may be 50,000
 /// consumers, so the records are in a collection that is captured in constant time.
 /// </summary>
-/// <param name="Since">See <see cref="Consumer.Since"/>.</param>
-/// <param name="User">The tag of the user.</param>
-/// <param name="Turn">The place in the round robin.</param>
 /// <param name="Bits">16 bits each for the prefetch and the rank, 1 each for exclusive, cancelled, metered, ended and
 /// automatic acknowledgement.</param>
 /// <param name="Queue">The id of the queue. The field has 64 bits so that the struct has no padding bytes, which would be

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>All consumers, by id and by session.</summary>
 internal sealed class ConsumerTable(EngineMemory memory)
 {
     private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, Identity.Of(Identity.Consumer, 0));
@@ -11,7 +10,6 @@ internal sealed class ConsumerTable(EngineMemory memory)
 
     public int Count => _byId.Count;
 
-    /// <summary>The sum of the hashes of all consumers.</summary>
     public ulong Hash => _records.Hash;
 
     /// <summary>The <see cref="Consumer.Since"/> of the next consumer.</summary>

@@ -29,7 +29,6 @@ internal sealed class EngineMemory
 
     public PageStore<ulong, KeyRecord> RequestKeys { get; }
 
-    /// <summary>The deduplication ids that the queues remember.</summary>
     public PageStore<ulong, KeyRecord> MessageIds { get; }
 
     public PageStore<ulong, ConsumerRecord> Consumers { get; }

@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>The complete state of an engine.</summary>
 internal sealed class EngineState
 {
     /// <summary>The values of <see cref="Growth"/> are fractions with this denominator.</summary>
@@ -23,12 +22,10 @@ internal sealed class EngineState
 
     public EngineMemory Memory { get; } = new();
 
-    /// <summary>The size of the state, as <see cref="Footprint"/> counts it.</summary>
     public long MemoryBytes => VirtualHosts.Used(Resource.MemoryBytes);
 
     public EngineLimits Limits { get; set; } = new();
 
-    /// <summary>The index of the last entry.</summary>
     public ulong LastIndex { get; set; }
 
     /// <summary>The log time of the last entry, in milliseconds. All rules use it as the current time.</summary>
@@ -80,7 +77,6 @@ internal sealed class EngineState
         }
     } = Accounts.Empty;
 
-    /// <summary>The state of an engine that has applied nothing.</summary>
     public static EngineState New()
     {
         var state = new EngineState();
@@ -94,7 +90,6 @@ internal sealed class EngineState
     /// resource. The method changes nothing.
     /// </summary>
     /// <param name="host">The virtual host. If it is being deleted, any additional amount is refused.</param>
-    /// <param name="resource">One of <see cref="ResourceRow.OfEngine"/>.</param>
     /// <param name="amount">The additional amount. 0 or less is never refused, even above a limit.</param>
     /// <param name="factor">With 2, about twice each limit is allowed.</param>
     /// <returns>A refusal, or the default.</returns>

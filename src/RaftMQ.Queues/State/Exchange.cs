@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>An exchange with its bindings.</summary>
 internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, ExchangeSettings settings)
 {
     /// <summary>A delay queue has no limits, and no time to live.</summary>
@@ -49,7 +48,6 @@ internal sealed class Exchange(uint id, VirtualHostState host, Utf8Text name, Ex
     /// <summary>Not replicated.</summary>
     public ExchangeCounters Counters { get; set; }
 
-    /// <summary>The <see cref="Footprint"/> of the exchange.</summary>
     public int MemoryBytes => MemoryBytesOf(name, settings);
 
     public static int MemoryBytesOf(Utf8Text name, in ExchangeSettings settings) =>

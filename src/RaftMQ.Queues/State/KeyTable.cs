@@ -17,13 +17,11 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     /// <summary>The sum of the hashes of all <see cref="Generation.Owners"/>.</summary>
     private ulong _hashOfOwners;
 
-    /// <summary>The generations, the oldest first.</summary>
     public IReadOnlyList<Generation> Generations => _generations;
 
     /// <summary>The log time at which the oldest generation can be dropped, in milliseconds.</summary>
     public long NextDropMs => _generations.Count > 0 ? _generations[0].ExpiresMs : long.MaxValue;
 
-    /// <summary>The sum of the hashes of all records and generations.</summary>
     public ulong Hash
     {
         get
@@ -38,7 +36,6 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         }
     }
 
-    /// <summary>Like <see cref="Hash"/>, but hashes the counts of the virtual hosts again.</summary>
     public ulong ComputeHash() => _generations.Aggregate(Hash - _hashOfOwners, (sum, each) => sum + HashOfOwners(each));
 
     /// <summary>Finds the stored record of a key. Returns false if the key is unknown or has expired.</summary>
@@ -128,7 +125,6 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         }
     }
 
-    /// <summary>Forgets all keys.</summary>
     public void Clear() => Drop(long.MaxValue - 1);
 
     private ulong HashOfOwners(Generation generation) =>

@@ -14,10 +14,8 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     private long _bytes;
     private long _encodedBytes;
 
-    /// <summary>The sum of the hashes of all origins with their positions.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>Adds the origin of a new message.</summary>
     public void Add(ulong position, Origin origin) => Add(
         position,
         _pages.TryGet(position - 1, out Reference before) && before.Origin.Equals(origin) ? before
@@ -44,7 +42,6 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public Origin? Find(ulong position) => _pages.TryGet(position, out Reference found) ? found.Origin : null;
 
-    /// <summary>Removes all origins at once.</summary>
     public void Clear()
     {
         _pages.Clear();
@@ -54,7 +51,6 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
 
     public CapturedPages<ulong, Reference> Capture() => _pages.Capture();
 
-    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash()
     {
         ulong sum = 0;

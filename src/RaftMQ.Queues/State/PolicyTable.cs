@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>The policies and operator policies.</summary>
 internal sealed class PolicyTable(VirtualHostTable hosts)
 {
     private static readonly Comparer<Policy> Order = Comparer<Policy>.Create(Compare);
@@ -10,7 +9,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
 
     /// <summary>
     /// The policies for each <see cref="Policy.ExactName"/>, in the order in which they are tried; derived. The policies with
-    /// other patterns are under null. So a virtual host can have a policy for each queue, and a name still meets only a few.
+    /// other patterns are under null. So a name is compared with only a few policies, even if each queue has its own policy.
     /// </summary>
     private readonly Dictionary<(uint Host, Utf8Text? ExactName), List<Policy>> _candidates = [];
 
@@ -21,13 +20,10 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     /// <summary>All policies by virtual host, and then in the order in which they are tried.</summary>
     public IReadOnlyCollection<Policy> InOrder => _all;
 
-    /// <summary>The sum of <see cref="Policy.TextBytes"/>.</summary>
     public long TextBytes { get; private set; }
 
-    /// <summary>The sum of the hashes of all policies.</summary>
     public ulong Hash { get; private set; }
 
-    /// <summary>The length of the longest policy name, in bytes.</summary>
     public int MaxNameBytes => Math.Max(0, _nameLengths.AsSpan().LastIndexOfAnyExcept(0));
 
     /// <summary>Negative if the first policy is tried before the second.</summary>
@@ -38,7 +34,6 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     public Policy? Find(uint virtualHost, Utf8Text name, bool isOperator) =>
         _byName.GetValueOrDefault((virtualHost, isOperator, name));
 
-    /// <summary>The first policy of a virtual host, or null.</summary>
     public Policy? FirstOf(uint virtualHost) => _all.GetViewBetween(
         new Policy(virtualHost, default, default, long.MaxValue, default),
         new Policy(virtualHost, new Utf8Text((byte[])[byte.MaxValue]), default, long.MinValue, default)).Min;
@@ -126,7 +121,6 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
         }
     }
 
-    /// <summary>Computes <see cref="Hash"/> from scratch.</summary>
     public ulong ComputeHash() => _all.Aggregate(0UL, (sum, policy) => sum + HashOf(policy));
 
     private void Remove(Policy policy)

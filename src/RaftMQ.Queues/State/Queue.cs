@@ -1,6 +1,5 @@
 namespace RaftMQ.Queues.State;
 
-/// <summary>A queue with its settings, messages, consumers and deduplication ids.</summary>
 internal sealed class Queue(
     EngineMemory memory, VirtualHostState host, uint id, QueueName name, ulong owner, SettingLayers layers)
 {
@@ -22,7 +21,6 @@ internal sealed class Queue(
     /// <inheritdoc cref="Operations.DeclareQueue.OwningUser"/>
     public ulong OwningUser { get; init; }
 
-    /// <summary>The declaration, the overrides and the policies.</summary>
     public SettingLayers Layers { get; private set; } = layers;
 
     /// <summary>The effective settings; derived from the <see cref="Layers"/>.</summary>
@@ -80,7 +78,6 @@ internal sealed class Queue(
     /// <summary>The queue's part of the state hash, as of the last time that the hash was read.</summary>
     public ulong Hash { get; set; }
 
-    /// <summary>Whether <see cref="Hash"/> is up to date.</summary>
     public bool IsHashed { get; set; }
 
     /// <summary>Whether the queue will be served after the current request.</summary>
@@ -112,7 +109,6 @@ internal sealed class Queue(
     /// <summary>The values under which the indexes of <see cref="QueueTable"/> currently list this queue; derived.</summary>
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
-    /// <summary>The deduplication ids of published messages.</summary>
     public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, id), Resource.DeduplicationIds);
 
     /// <summary>The offsets of the named readers of a stream. They count towards the limits of the virtual host.</summary>

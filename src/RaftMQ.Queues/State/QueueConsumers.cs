@@ -142,7 +142,6 @@ internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
             | (consumer.Held > 0 ? ConsumerStates.Busy : 0);
     }
 
-    /// <summary>A consumer in a set.</summary>
     internal readonly record struct Member(ulong Id) : IPageValue
     {
         public uint Bytes => 0;

@@ -11,11 +11,10 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
     private readonly SortedPages<ulong, GroupMember> _members = new(memory.GroupMembers, Identity.Of(Identity.Groups, queue));
     private readonly SortedPages<ulong, ActiveCount> _activeCounts = new(memory.GroupCounts, identity: 0);
 
-    // Pairs of a group and the OrderOf a message.
+    // Each pair is a group and the result of OrderOf for one of its messages.
     private readonly PairSet _blocked = new(memory.Indexes);
     private readonly PairSet _active = new(memory.Indexes);
 
-    /// <summary>The number of messages that have a group.</summary>
     public long Count => _members.Count;
 
     public ulong Hash => _members.Hash;
@@ -73,7 +72,6 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
     /// <summary>Called when <see cref="Holder.Blocked"/> gets a message (1), or loses it (−1).</summary>
     public void IndexBlocked(ulong position, int sign) => Index(_blocked, Find(position)!.Value.Group, position, sign);
 
-    /// <summary>Removes everything at once.</summary>
     public void Clear()
     {
         host.Count(Resource.MemoryBytes, -BytesOf(Count));

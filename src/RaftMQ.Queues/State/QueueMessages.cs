@@ -60,7 +60,6 @@ internal sealed class QueueMessages
 
     public long Parked => _heldByQueue[Holder.Parked];
 
-    /// <summary>How many dead letters wait to be sent.</summary>
     public long DeadLetters => _heldByQueue[Holder.DeadLetter];
 
     /// <summary>How many dead letters have found no queue with space, and are retried.</summary>
@@ -83,7 +82,6 @@ internal sealed class QueueMessages
     /// <summary>The <see cref="Footprint"/> of all messages, without their origins.</summary>
     public long MemoryBytes => BytesOf(_counted) + QueueGroups.BytesOf(Groups?.Count ?? 0);
 
-    /// <summary>How many messages have a shared body.</summary>
     public long Shared { get; private set; }
 
     /// <summary>Null until a message of the queue has had a group.</summary>
@@ -160,7 +158,6 @@ internal sealed class QueueMessages
     public void AddGroup(ulong position, GroupMember member) =>
         (Groups ??= new QueueGroups(_memory, _host, _queue)).Add(position, member);
 
-    /// <summary>Stores the origin of a message.</summary>
     public void AddOrigin(ulong position, Origin origin) => _origins.Add(position, origin);
 
     /// <summary>Adds an origin from a snapshot.</summary>
@@ -208,7 +205,6 @@ internal sealed class QueueMessages
         _held.Replace(stored.Position, new Hold(stored.Message, stored.Holder, untilMs));
     }
 
-    /// <summary>Finds a ready or held message.</summary>
     public bool TryGet(ulong position, out StoredMessage stored)
     {
         if (_held.TryGet(position, out Hold hold))
@@ -224,7 +220,6 @@ internal sealed class QueueMessages
 
     public bool TryGetFirstReady(out StoredMessage stored) => TryGetReadyFrom(0, out stored);
 
-    /// <summary>Finds the first ready or blocked message at or after a position.</summary>
     public bool TryGetReadyOrBlocked(ulong position, out StoredMessage stored)
     {
         bool isReady = TryGetReadyFrom(position, out stored);
@@ -238,7 +233,6 @@ internal sealed class QueueMessages
         return isReady;
     }
 
-    /// <summary>Finds the first ready message at or after a position.</summary>
     public bool TryGetReadyFrom(ulong position, out StoredMessage stored)
     {
         bool found = position == 0 ? _ready.TryGetFirst(out ulong place, out Message message)
@@ -254,7 +248,6 @@ internal sealed class QueueMessages
         return _byHolder.TryGetWithin(holder, position, out Pair pair) && TryGet(pair.Second, out stored);
     }
 
-    /// <summary>Finds the held message with the earliest deadline.</summary>
     public bool TryGetFirstDeadline(out StoredMessage stored)
     {
         stored = default;
@@ -301,7 +294,6 @@ internal sealed class QueueMessages
         }
     }
 
-    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash() => _ready.ComputeHash() + _held.ComputeHash() + _origins.ComputeHash()
         + (Groups?.ComputeHash() ?? 0);
 

@@ -29,7 +29,6 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>Where the search for the next queue id begins.</summary>
     public uint NextId { get; set; } = 1;
 
-    /// <summary>The id that the next new queue gets.</summary>
     public uint FreeId =>
         Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _remains.ContainsKey(each));
 
@@ -49,12 +48,10 @@ internal sealed class QueueTable(EngineMemory memory)
     /// </summary>
     public IReadOnlyCollection<Queue> Remains => _remains.Values;
 
-    /// <summary>The first of <see cref="Remains"/>, or null.</summary>
     public Queue? FirstRemains => _remains.Count == 0 ? null : _remains.Values.First();
 
     public Queue? FindRemains(uint id) => _remains.GetValueOrDefault(id);
 
-    /// <summary>The oldest queue of a virtual host, or null.</summary>
     public Queue? FirstOf(VirtualHostState host) =>
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
@@ -128,7 +125,6 @@ internal sealed class QueueTable(EngineMemory memory)
         CountMemory(queue, 1);
     }
 
-    /// <summary>Brings the indexes up to date after a queue has changed.</summary>
     public void Reindex(Queue queue)
     {
         MarkChanged(queue);
@@ -150,7 +146,6 @@ internal sealed class QueueTable(EngineMemory memory)
         return _hash;
     }
 
-    /// <summary>All queues in the order of their creation.</summary>
     public IReadOnlyList<Queue> InOrder
     {
         get
@@ -198,7 +193,6 @@ internal sealed class QueueTable(EngineMemory memory)
             ? _byId[(uint)pair.Second]
             : null;
 
-    /// <summary>The <see cref="Footprint"/> of a queue.</summary>
     public static int MemoryBytesOf(QueueName name, SettingLayers layers) =>
         Footprint.Queue + NameBytesOf(name, layers)
         + (layers.Declaration.HasPresets ? 0 : Footprint.QueueArguments + layers.Declaration.TextBytes)

@@ -5,7 +5,6 @@ internal sealed class RunTable
 {
     private readonly List<RunInfo> _runs = [];
 
-    /// <summary>The id of the next run.</summary>
     public uint NextId { get; set; } = 1;
 
     /// <summary>
@@ -18,7 +17,6 @@ internal sealed class RunTable
 
     public RunInfo? FindRun(uint id) => At(IndexOf(id));
 
-    /// <summary>Sets the last run of a node.</summary>
     public void Set(RunInfo run)
     {
         int index = _runs.FindIndex(existing => existing.Node == run.Node);

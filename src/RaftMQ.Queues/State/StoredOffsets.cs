@@ -2,8 +2,6 @@ namespace RaftMQ.Queues.State;
 
 /// <summary>The offsets of the named readers of a stream. Immutable, so a snapshot needs no copy.</summary>
 /// <param name="ByName">The offsets, sorted by the bytes of the names.</param>
-/// <param name="Hash">The sum of the hashes of all offsets with their names.</param>
-/// <param name="MemoryBytes">The <see cref="Footprint"/> of all offsets.</param>
 internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> ByName, ulong Hash, long MemoryBytes)
 {
     public static StoredOffsets None { get; } = new(

@@ -58,7 +58,6 @@ internal sealed class Topology(EngineMemory memory)
     /// <summary>A counter that increases with each change. The route cache uses it to detect changes.</summary>
     public ulong Version { get; private set; }
 
-    /// <summary>The sum of the hashes of all exchanges and bindings.</summary>
     public ulong Hash { get; private set; }
 
     /// <summary>An upper bound for the size of all exchanges and bindings in a snapshot, in bytes.</summary>
@@ -77,24 +76,18 @@ internal sealed class Topology(EngineMemory memory)
 
     public Exchange? Find(uint id) => _exchanges.GetValueOrDefault(id);
 
-    /// <summary>The binding with the given <see cref="Binding.Identity"/>, or null.</summary>
     public Binding? Find(Utf8Text identity) => _byIdentity.GetValueOrDefault(identity);
 
-    /// <summary>The oldest exchange of a virtual host, or null.</summary>
     public Exchange? FirstExchangeOf(VirtualHostState host) =>
         _exchangesByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _exchanges[(uint)pair.Second] : null;
 
-    /// <summary>The oldest binding of a virtual host, or null.</summary>
     public Binding? FirstBindingOf(VirtualHostState host) =>
         _bindingsByHost.TryGetWithin(host.Id, 0, out Pair pair) ? _bindings[(uint)pair.Second] : null;
 
-    /// <summary>The id that the next new exchange gets.</summary>
     public uint FreeExchange => Collections.FreeId(NextExchange, _exchanges.ContainsKey);
 
-    /// <summary>The id that the next new binding gets.</summary>
     public uint FreeBinding => Collections.FreeId(NextBinding, _bindings.ContainsKey);
 
-    /// <summary>Adds the predefined exchanges of a new virtual host.</summary>
     public void AddPredefined(VirtualHostState host)
     {
         foreach ((string name, ExchangeType type) in Predefined)
@@ -147,7 +140,6 @@ internal sealed class Topology(EngineMemory memory)
     /// </summary>
     public void ForgetRoutes() => Version++;
 
-    /// <summary>Gives an exchange another policy.</summary>
     public void SetPolicy(Exchange exchange, Policy? policy)
     {
         Count(HashOf(exchange, out int bytes), bytes, -1);
@@ -214,7 +206,6 @@ internal sealed class Topology(EngineMemory memory)
         }
     }
 
-    /// <summary>Recalculates the hash.</summary>
     public ulong ComputeHash()
     {
         ulong hash = 0;

@@ -22,7 +22,6 @@ internal sealed class VirtualHostTable
     /// <summary>The bytes of all descriptions and tags.</summary>
     public long TextBytes { get; private set; }
 
-    /// <summary>The sum of the hashes of all virtual hosts.</summary>
     public ulong Hash { get; private set; }
 
     /// <summary>
@@ -31,13 +30,11 @@ internal sealed class VirtualHostTable
     /// </summary>
     public VirtualHostList All { get; private set; } = VirtualHostList.Empty;
 
-    /// <summary>The state of each virtual host in <see cref="All"/>.</summary>
     public IEnumerable<VirtualHostState> States => All.Select(info => _byId[info.Id]);
 
     /// <summary>The virtual host with the lowest id that is being deleted, or null.</summary>
     public VirtualHostState? FirstDeleted => _deleted.Count == 0 ? null : _byId[_deleted.Min];
 
-    /// <summary>How much of a resource the whole cluster uses.</summary>
     public long Used(Resource resource) => _used[(int)resource];
 
     /// <summary>Counts usage that belongs to no virtual host. A negative amount frees the resource.</summary>
@@ -91,7 +88,6 @@ internal sealed class VirtualHostTable
         Hash += HashOf(host);
     }
 
-    /// <summary>Computes <see cref="Hash"/> from scratch.</summary>
     public ulong ComputeHash() => States.Aggregate(0UL, (sum, host) => sum + HashOf(host));
 
     public void Remove(VirtualHostState host)
@@ -117,7 +113,6 @@ internal sealed class VirtualHostTable
 /// <summary>
 /// A virtual host and its resource usage. The usage is derived: each collection counts what it adds and removes.
 /// </summary>
-/// <param name="info">The name and the limits.</param>
 /// <param name="usedByCluster">The usage of all virtual hosts, by resource.</param>
 internal sealed class VirtualHostState(VirtualHostInfo info, long[] usedByCluster)
 {

@@ -15,7 +15,6 @@ public sealed record Accounts
     {
     }
 
-    /// <summary>The accounts of a new cluster.</summary>
     public static Accounts Empty { get; } = new();
 
     /// <summary>How often the accounts have changed.</summary>
@@ -24,7 +23,9 @@ public sealed record Accounts
     /// <summary>Whether there has ever been a user <see cref="User.FirstAdmin"/>.</summary>
     public bool HasHadFirstAdmin { get; internal init; }
 
-    /// <summary>Whether there has ever been a stored user <see cref="User.Guest"/>. The built-in guest then is gone.</summary>
+    /// <summary>
+    /// Whether a user <see cref="User.Guest"/> has ever been stored. If so, the built-in guest no longer exists.
+    /// </summary>
     public bool HasHadGuest { get; internal init; }
 
     /// <summary>All users, in the order of their names.</summary>
@@ -58,20 +59,16 @@ public sealed record Accounts
     /// <summary>The names of the users in <see cref="TopicSet"/>; derived.</summary>
     private ImmutableHashSet<string> UsersWithTopics { get; init; } = [];
 
-    /// <summary>A user, or null.</summary>
     public User? FindUser(string name) => UserSet.Find(name);
 
-    /// <summary>The permission of a user in a virtual host, or null.</summary>
     public Permission? FindPermission(string user, uint virtualHost) => PermissionSet.Find(KeyOf(user, virtualHost));
 
     /// <summary>Whether a user has a topic permission in any virtual host. Allocates nothing.</summary>
     public bool HasTopicPermissions(string user) => !UsersWithTopics.IsEmpty && UsersWithTopics.Contains(user);
 
-    /// <summary>The topic permission of a user for an exchange, or null.</summary>
     public TopicPermission? FindTopicPermission(string user, uint virtualHost, string exchange) =>
         TopicSet.Find($"{KeyOf(user, virtualHost)}\n{exchange}");
 
-    /// <summary>A token, or null.</summary>
     public Token? FindToken(string id) => TokenSet.Find(id);
 
     /// <summary>Shows only the version, so that no hash is logged.</summary>

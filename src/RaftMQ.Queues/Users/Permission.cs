@@ -4,8 +4,6 @@ namespace RaftMQ.Queues.Users;
 /// What a user may do in a virtual host. Each pattern is a regular expression for names of queues and exchanges, as in RabbitMQ.
 /// An empty pattern matches no name.
 /// </summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Configure">The pattern for the queues and exchanges that the user may create, change and delete.</param>
 /// <param name="Write">The pattern for the queues and exchanges that the user may publish to.</param>
 /// <param name="Read">The pattern for the queues and exchanges that the user may receive messages from.</param>

@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Users;
 internal sealed record RecordSet<T>(int Kind)
     where T : class, IAccountRecord
 {
-    /// <summary>The sum of the hashes of all records.</summary>
     public ulong Hash { get; private init; }
 
     /// <summary>The bytes of all records in a snapshot.</summary>

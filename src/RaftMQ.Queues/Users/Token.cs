@@ -2,10 +2,8 @@ namespace RaftMQ.Queues.Users;
 
 /// <summary>A secret with which a program logs in as a user. Each string has at most 255 bytes.</summary>
 /// <param name="Id">The name of the token, which is not secret.</param>
-/// <param name="User">The name of the user.</param>
 /// <param name="Hash">The hash of the secret.</param>
 /// <param name="ExpiresMs">When the token expires, in milliseconds since 1970.</param>
-/// <param name="Description">What the token is for.</param>
 public sealed record Token(string Id, string User, string Hash, long ExpiresMs, string Description) : IAccountRecord
 {
     /// <summary>Shows only the id, so that the hash is never logged.</summary>

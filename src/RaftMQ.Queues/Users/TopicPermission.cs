@@ -4,8 +4,6 @@ namespace RaftMQ.Queues.Users;
 /// The routing keys that a user may use with one topic exchange, as in RabbitMQ. The user also needs a <see cref="Permission"/>.
 /// Without a topic permission, the user may use all keys.
 /// </summary>
-/// <param name="User">The name of the user.</param>
-/// <param name="VirtualHost">The id of the virtual host.</param>
 /// <param name="Exchange">The name of the exchange, which need not exist. At most 255 bytes.</param>
 /// <param name="Write">The pattern for the routing keys of messages.</param>
 /// <param name="Read">The pattern for the routing keys of bindings.</param>

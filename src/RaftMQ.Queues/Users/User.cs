@@ -12,8 +12,8 @@ public sealed record User(string Name, UserRole Role, string PasswordHash) : IAc
     public const string Guest = "guest";
 
     /// <summary>
-    /// Changes whenever the user gets another password, and ends the logins with the former password. The value stays if only
-    /// the hash is replaced by a stronger hash.
+    /// Changes whenever the user gets a new password, which ends the logins with the old password. The value stays if only the
+    /// hash is replaced by a stronger hash.
     /// </summary>
     public long PasswordVersion { get; init; }
 

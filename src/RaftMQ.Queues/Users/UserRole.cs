@@ -6,7 +6,6 @@ namespace RaftMQ.Queues.Users;
 /// </summary>
 public enum UserRole : byte
 {
-    /// <summary>No rights beyond the user's permissions.</summary>
     None = 0,
 
     /// <summary>Sees the cluster and all virtual hosts, but no message.</summary>
