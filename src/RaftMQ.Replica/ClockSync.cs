@@ -15,7 +15,7 @@ internal sealed class ClockSync(ReplicaContext context)
     private readonly Dictionary<NodeId, (StatusReport Report, long ReceivedMs)> _reports = [];
 
     /// <summary>
-    /// The reports that wait for the next reading of the clock. The last reading may be old, and would make them look too old.
+    /// Reports are stamped at the next reading of the clock. The last reading may be old, and would make them look stale.
     /// </summary>
     private readonly Dictionary<NodeId, StatusReport> _arrived = [];
     private Term _servingTerm;
@@ -28,7 +28,9 @@ internal sealed class ClockSync(ReplicaContext context)
     /// <inheritdoc cref="Queues.Operations.AdvanceTime.ServingSinceMs"/>
     public long ServingSinceMs { get; private set; }
 
-    /// <summary>The step that belongs into the calendar. A short error of the clocks never gets that far.</summary>
+    /// <summary>
+    /// The step to add to the calendar, once the change of the clocks has lasted long enough. A brief error is never added.
+    /// </summary>
     public ClockStep? DueStep => NowMs - _seen?.FromMs >= context.Options.ClockStepMilliseconds ? _seen : null;
 
     /// <summary>Whether the leader needs an entry that advances time, even if nothing is due.</summary>
@@ -55,7 +57,7 @@ internal sealed class ClockSync(ReplicaContext context)
         }
     }
 
-    /// <summary>Lets a new leader begin. Call it before anything is proposed.</summary>
+    /// <summary>Sets the clock of a new leader. Call this method before anything is proposed.</summary>
     public void Update()
     {
         if (!context.Clock.IsSet && context.LeadsWithFullState)
@@ -96,8 +98,9 @@ internal sealed class ClockSync(ReplicaContext context)
     }
 
     /// <summary>
-    /// Takes log time from a node that has kept running. If a majority has restarted, too, only their wall clocks can tell how
-    /// long the outage was. Log time then jumps to the date that a majority has reached, so one clock cannot end anything early.
+    /// Copies log time from a node that has kept running. If a majority has restarted, only their wall clocks can tell how long
+    /// the outage was. Log time then jumps to the date that a majority has reached, so one wrong clock cannot end a lease or a
+    /// time to live early.
     /// </summary>
     private void TrySetClock()
     {
@@ -117,7 +120,9 @@ internal sealed class ClockSync(ReplicaContext context)
         }
     }
 
-    /// <summary>The date on which a majority agrees against the calendar; null if the calendar may be right.</summary>
+    /// <summary>
+    /// The date on which a majority of the clocks agrees, if it differs from the calendar; null if the calendar may be right.
+    /// </summary>
     private long? AgreedDateMs()
     {
         long dateMs = context.Machine.Calendar.DateOf(NowMs);
@@ -127,7 +132,7 @@ internal sealed class ClockSync(ReplicaContext context)
             return reachedMs;
         }
 
-        // The same count from the other end gives the earliest date that a majority has not passed.
+        // Counting from the other end of the sorted clocks gives the earliest date that a majority has not passed.
         ulong leftMs = Quorum.ReachedByMajority(context.Core.Membership!, server => LatestMs - DateOn(server) ?? 0);
         long notPassedMs = (long)(LatestMs - leftMs);
         return notPassedMs < dateMs - LogCalendar.ToleranceMs ? notPassedMs : null;

@@ -25,6 +25,5 @@ public interface IReplicaPorts
     /// </summary>
     void Identify(ServerIdentity identity);
 
-    /// <summary>Reports something that an operator may want to know.</summary>
     void Report(ReplicaEvent happened);
 }

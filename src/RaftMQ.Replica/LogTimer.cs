@@ -40,7 +40,7 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
     {
         clocks.SkipTo(timeMs);
 
-        // The test waits for the entry, so the entry does not wait for a tick.
+        // A test has skipped time and waits for the entry, so propose it now and not at the next tick.
         _mayPropose = !IsUnderWay;
     }
 

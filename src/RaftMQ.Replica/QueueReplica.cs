@@ -96,7 +96,6 @@ public sealed class QueueReplica
     /// <summary>Whether the replica was asked to stop.</summary>
     public bool IsStopping => _stopStartedMs is not null;
 
-    /// <summary>Cluster, node and incarnation.</summary>
     public ServerIdentity Identity => _context.Identity;
 
     /// <summary>The Raft core. Only for reading.</summary>
@@ -105,7 +104,6 @@ public sealed class QueueReplica
     /// <summary>The state machine. Only for reading.</summary>
     public QueueEngine Machine => _context.Machine;
 
-    /// <summary>The highest index applied.</summary>
     public LogIndex AppliedIndex => _context.Applied.Index;
 
     /// <summary>
@@ -156,7 +154,6 @@ public sealed class QueueReplica
     /// <summary>The version of the configuration in force, committed or not; 0 while the node is uninitialised.</summary>
     public int VersionInForce => Core.Membership?.Version ?? 0;
 
-    /// <summary>The cluster versions that this program supports.</summary>
     public ClusterVersions Understands => _context.Options.Understands;
 
     /// <summary>The cluster versions that each linked node supports. The dictionary is never modified, only replaced.</summary>
@@ -171,7 +168,6 @@ public sealed class QueueReplica
     /// <summary>Whether this leader is stopping and waits for a successor. False if all other nodes are stopping, too.</summary>
     public bool IsHandingOver => _context.HandsOver && Core.Role == Role.Leader && Core.HasPossibleSuccessor;
 
-    /// <summary>Whether all nodes are idle, so that this node ticks slowly.</summary>
     public bool IsClusterIdle => _idle.IsClusterIdle;
 
     /// <summary>The time from the last tick to the next one, in milliseconds.</summary>
@@ -186,7 +182,6 @@ public sealed class QueueReplica
     /// <summary>How many invalid messages and entries of peers were found.</summary>
     public long WrongMessages => _context.WrongMessages.Count;
 
-    /// <summary>The election timeout in force, which adapts to the response times.</summary>
     public int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 
     /// <summary>How long a follower has not replied to this leader; null if that is less than an election timeout.</summary>

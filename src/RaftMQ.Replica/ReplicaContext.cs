@@ -1,7 +1,6 @@
 namespace RaftMQ.Replica;
 
 /// <summary>The data that all parts of a replica share.</summary>
-/// <param name="identity">Cluster, node and incarnation of the data folder.</param>
 /// <param name="machine">The state up to the newest snapshot.</param>
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
@@ -26,7 +25,6 @@ internal sealed class ReplicaContext(
     /// <summary>The last entry that is applied to the state machine.</summary>
     public LogPosition Applied { get; set; }
 
-    /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
     /// <summary>The secret of the cluster; null until its first entry or a snapshot is applied.</summary>
@@ -41,7 +39,6 @@ internal sealed class ReplicaContext(
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 
-    /// <summary>Counts and logs invalid peer messages.</summary>
     public WrongMessages WrongMessages => field ??= new WrongMessages(this);
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
@@ -50,13 +47,11 @@ internal sealed class ReplicaContext(
     /// <summary>The wall clock at the same moment, in Unix milliseconds.</summary>
     public long WallMs { get; private set; }
 
-    /// <summary>Whether the owner has asked the replica to stop.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>Whether a leader hands leadership over before it stops.</summary>
     public bool HandsOver { get; set; }
 
-    /// <summary>Why the replica has ended by itself; null while it runs.</summary>
     public ReplicaEnd? End { get; set; }
 
     /// <summary>Whether this node was a member of the cluster and no longer is.</summary>
@@ -123,7 +118,6 @@ internal sealed class ReplicaContext(
     public bool IsCaughtUp => IsMember && !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);
 
-    /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.Raft.TickMilliseconds;
 
     /// <summary>

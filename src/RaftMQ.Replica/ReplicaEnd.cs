@@ -1,6 +1,5 @@
 namespace RaftMQ.Replica;
 
-/// <summary>Why a replica has ended.</summary>
 public enum ReplicaEndReason
 {
     /// <summary>The replica was asked to stop, and nothing is left to wait for.</summary>
@@ -12,5 +11,4 @@ public enum ReplicaEndReason
     ClusterAbandoned,
 }
 
-/// <summary>The end of a replica. The replica accepts no further input.</summary>
 public sealed record ReplicaEnd(ReplicaEndReason Reason);

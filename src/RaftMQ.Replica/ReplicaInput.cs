@@ -11,14 +11,12 @@ public abstract record ReplicaInput;
 /// </summary>
 public abstract record ClientInput : ReplicaInput;
 
-/// <summary>A client or an operator of this node has a request.</summary>
 public sealed record RequestInput(PendingRequest Request) : ClientInput;
 
 /// <summary>The client of a request has disconnected. The request ends. If it was not proposed yet, it is not executed.</summary>
 public sealed record RequestGoneInput(PendingRequest Request) : ClientInput;
 
 /// <summary>The node is about to stop. The node accepts no new requests, and a leader can transfer leadership.</summary>
-/// <param name="HandOver">Whether to hand leadership over.</param>
 public sealed record StopInput(bool HandOver) : ClientInput;
 
 /// <summary>A test ends the node as a crash would. The replica ends at once, and sends nothing more.</summary>
@@ -42,18 +40,15 @@ public sealed record TickInput(long MonotonicMs, long WallMs) : ClockInput(Monot
 /// Another node has introduced itself in a handshake. Its connection may still be refused, if the node belongs to another
 /// cluster.
 /// </summary>
-/// <param name="Peer">The cluster, node id and incarnation of the other node.</param>
 /// <param name="Address">The address of the other node as host:port, if it sent one.</param>
 public sealed record PeerMetInput(ServerIdentity Peer, string? Address = null) : ReplicaInput;
 
 /// <summary>
 /// A node that has no cluster and is not a known member tried to connect, and was refused. An operator may add the node soon.
 /// </summary>
-/// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
 
 /// <summary>There is a connection to another server, in both directions.</summary>
-/// <param name="Understands">The cluster versions that its program supports.</param>
 public sealed record LinkUpInput(ServerId Server, ClusterVersions Understands) : ReplicaInput;
 
 /// <summary>The connection to a server was closed, and the server refuses new connections.</summary>
@@ -77,7 +72,6 @@ public sealed record PeerMessageInput(ClusterId Cluster, PeerMessage Message) : 
 }
 
 /// <summary>All writes up to the given id are durable.</summary>
-/// <param name="WriteId">The id of the last durable write.</param>
 /// <param name="PaddingBytes">The total padding in the log since it was opened (<see cref="LogWriter.PaddingBytes"/>).</param>
 public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaInput;
 
@@ -86,7 +80,6 @@ public sealed record PersistedInput(ulong WriteId, long PaddingBytes) : ReplicaI
 public sealed record PeerEntriesLoadedInput(LoadRequest Request, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
 
 /// <summary>The reply to an <see cref="ApplyLoad"/>.</summary>
-/// <param name="First">The first requested entry.</param>
 /// <param name="Entries">The entries; none if a snapshot has replaced the log in the meantime.</param>
 public sealed record ApplyEntriesLoadedInput(LogIndex First, ReadOnlyMemory<LogEntry> Entries) : ReplicaInput;
 
@@ -100,12 +93,9 @@ public sealed record ContentsLoadedInput(IReadOnlyList<ReadOnlyMemory<byte>> Con
 public sealed record SnapshotSavedInput(long Bytes) : ReplicaInput;
 
 /// <summary>The disk may delete the log up to an entry, because the oldest snapshot contains these entries.</summary>
-/// <param name="UpTo">The last entry that may be deleted.</param>
 public sealed record LogReleasedInput(LogIndex UpTo) : ReplicaInput;
 
 /// <summary>The reply to a <see cref="SnapshotRead"/>.</summary>
-/// <param name="Data">The bytes of the piece.</param>
-/// <param name="IsLast">Whether this is the last piece of the snapshot.</param>
 public sealed record SnapshotLoadedInput(SnapshotLoad Request, ReadOnlyMemory<byte> Data, bool IsLast) : ReplicaInput;
 
 /// <summary>The snapshot of a <see cref="SnapshotRead"/> no longer exists.</summary>
@@ -118,11 +108,9 @@ public sealed record SnapshotPieceSavedInput(SnapshotPiece Piece, LogIndex KeptU
 /// <summary>
 /// The piece of a <see cref="SnapshotPieceWrite"/> could not be stored. The earlier pieces of the snapshot were deleted.
 /// </summary>
-/// <param name="Reason">The error.</param>
 public sealed record SnapshotPieceFailedInput(SnapshotPiece Piece, string Reason) : ReplicaInput;
 
 /// <summary>A snapshot from the leader has replaced log and state.</summary>
-/// <param name="State">The new state.</param>
 public sealed record SnapshotInstalledInput(RestoredState State) : ReplicaInput;
 
 /// <summary>The free space on this node's disk has changed.</summary>
@@ -138,5 +126,4 @@ public sealed record DiskSpaceInput(WalSpace Space, long FreeBytes, long? Budget
 }
 
 /// <summary>The reply to an <see cref="AsideRemoval"/>, if there was something to delete.</summary>
-/// <param name="Files">How many files were deleted.</param>
 public sealed record AsideRemovedInput(int Files) : ReplicaInput;

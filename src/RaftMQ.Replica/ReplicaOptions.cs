@@ -44,7 +44,6 @@ public sealed record ReplicaOptions
     /// <summary>The cluster versions that this program supports. Only tests change them.</summary>
     public ClusterVersions Understands { get; init; } = ClusterVersions.OfThisProgram;
 
-    /// <summary>The condition under which nodes with empty folders create a cluster.</summary>
     public BootstrapPolicy Bootstrap { get; init; } = BootstrapPolicy.AllMembers;
 
     /// <summary>Whether a follower forwards requests to the leader. If false, it refuses them with NotLeader.</summary>
@@ -130,7 +129,6 @@ public sealed record ReplicaOptions
     /// </summary>
     internal int ReportMilliseconds => Math.Min(1_000, CutOffMilliseconds / 4);
 
-    /// <summary>Whether the configuration names a node.</summary>
     internal bool HasMember(NodeId node)
     {
         for (int i = 0; i < Members.Count; i++)

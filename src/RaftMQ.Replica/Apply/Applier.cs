@@ -70,7 +70,6 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         requests.OnSnapshotInstalled();
     }
 
-    /// <summary>Continues from a snapshot.</summary>
     public void Restore(RestoredState restored)
     {
         context.Applied = restored.Metadata.Last;
@@ -106,7 +105,6 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         return true;
     }
 
-    /// <summary>Called when the disk has read the entries that are to be applied next.</summary>
     public void OnLoaded(ApplyEntriesLoadedInput loaded)
     {
         Invariant.Require(_isLoading, "what is loaded was asked for");

@@ -9,7 +9,9 @@ internal sealed class ContentLoader(ReplicaContext context)
     /// <summary>The maximum number of messages in one read. Each message may need a separate disk access.</summary>
     private const int MaxMessagesPerLoad = 1_024;
 
-    /// <summary>The maximum number of stream readers in one read. So replays hardly delay the deliveries of queues.</summary>
+    /// <summary>
+    /// The maximum number of stream readers in one read. The limit keeps replays from delaying the deliveries of queues.
+    /// </summary>
     private const int MaxReplaysPerLoad = 2;
 
     private readonly Queue<PartialRead> _waiting = new();
@@ -97,7 +99,7 @@ internal sealed class ContentLoader(ReplicaContext context)
         return loaded;
     }
 
-    /// <summary>Adds the first request of a line to the next read, and further requests while they fit.</summary>
+    /// <summary>Adds the first waiting request to the next disk read, and further requests while they fit.</summary>
     private void Take(Queue<PartialRead> line, int maxRequests)
     {
         (int requests, int messages, long bytes) = (0, 0, 0);

@@ -5,7 +5,6 @@ namespace RaftMQ.Replica.Batches;
 /// never refuses a batch, because that would block the later batches of the run. A batch waits here while the log is full. If a
 /// batch is dropped, its node sends it again.
 /// </summary>
-/// <param name="capacity">Whether the disk has any space left.</param>
 internal sealed class BatchIntake(ReplicaContext context, DiskCapacity capacity)
 {
     private readonly BatchOrder _order = new();

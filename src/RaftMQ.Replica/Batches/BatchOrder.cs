@@ -16,7 +16,6 @@ internal sealed class BatchOrder
 
     /// <summary>Whether a batch is the next one of its run.</summary>
     /// <param name="run">The batch's run in the state of this node, or null if there is none.</param>
-    /// <param name="number">The batch's sequence number in the run.</param>
     public bool IsNext(RunInfo? run, ulong number) =>
         run is { HasEnded: false } live && number == LastOf(live) + 1;
 

@@ -19,7 +19,7 @@ internal sealed class BatchSender
     private bool _mayHaveMoreToSend;
     private long _appliedMs = long.MinValue;
 
-    /// <summary>How many of the waiting requests may linger, and until when, in monotonic milliseconds.</summary>
+    /// <summary>The number of waiting requests that may linger, and the end of their wait in monotonic milliseconds.</summary>
     private (int Count, long UntilMs) _lingering;
 
     public BatchSender(ReplicaContext context, BatchIntake intake)
@@ -29,7 +29,6 @@ internal sealed class BatchSender
         _window = new BatchWindow<PendingOperation>(Send, context.Options.MaxBatchBytes);
     }
 
-    /// <summary>Whether a batch was sent and is not applied yet.</summary>
     public bool HasSent => _window.HasSent;
 
     /// <inheritdoc cref="ProcessRun.Id"/>
@@ -61,21 +60,20 @@ internal sealed class BatchSender
         _window.Waiting.Add(operation);
         _mayHaveMoreToSend = true;
 
-        // In a queue with groups, the next message waits for the acknowledgement.
+        // Do not linger in a queue with groups: the next message of the group waits for this acknowledgement.
         if (operation.Request.MayLinger && !_context.Machine.HasGroups(operation.Request.SettledQueue) && _lingering.Count++ == 0)
         {
             _lingering.UntilMs = _context.NowMs + _context.Options.LingerMilliseconds;
         }
     }
 
-    /// <summary>Lets the lingering requests leave in this turn.</summary>
+    /// <summary>Sends the lingering requests in this turn.</summary>
     public void StopLingering() => _lingering = default;
 
     /// <summary>Whether a request waits because its virtual host is rate limited, and not because of a failure.</summary>
     public bool IsSlowedDown(PendingOperation operation) =>
         _window.Waiting.IsSlowedDown(operation, _context.NowMs - _context.Options.LeaderWaitMilliseconds);
 
-    /// <summary>Sends the waiting requests to the leader.</summary>
     public void Update()
     {
         _mayHaveMoreToSend = false;

@@ -39,7 +39,6 @@ internal sealed class BatchWindow<TRequest>(Action<ReadOnlyMemory<byte>> send, i
     private long _progressMs;
     private int _retryFactor = 1;
 
-    /// <summary>Whether there is a request that was sent and is not applied yet.</summary>
     public bool HasSent => _sent.Count > 0;
 
     /// <summary>The requests that are in no batch yet.</summary>

@@ -3,7 +3,6 @@ namespace RaftMQ.Replica.Batches;
 /// <summary>A request that is sent to the leader in a batch.</summary>
 internal interface IBatchedRequest
 {
-    /// <summary>The encoded request.</summary>
     ReadOnlyMemory<byte> Encoded { get; }
 
     /// <summary>The user who sent the request; empty for a request of the node itself.</summary>

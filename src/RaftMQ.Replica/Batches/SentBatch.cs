@@ -9,7 +9,6 @@ internal sealed record SentBatch<TRequest>(
     ulong Number, ReadOnlyMemory<byte> Payload, List<BatchPart<TRequest>> Parts, long SentMs);
 
 /// <summary>A request in a batch. The requests of a list may be spread over several batches.</summary>
-/// <param name="Request">The request or list.</param>
 /// <param name="Count">How many requests of the list are in this batch; 1 for a single request.</param>
 internal readonly record struct BatchPart<TRequest>(TRequest Request, int Count)
 {

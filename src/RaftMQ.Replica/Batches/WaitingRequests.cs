@@ -26,7 +26,6 @@ internal sealed class WaitingRequests<TRequest>
 
     public int Count { get; private set; }
 
-    /// <summary>The total encoded size of the waiting requests.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The extra work that the slow clients of a virtual host may have in flight.</summary>

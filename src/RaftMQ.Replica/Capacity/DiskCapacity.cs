@@ -17,7 +17,6 @@ internal sealed class DiskCapacity(ReplicaContext context)
     private long _snapshotBytes;
     private long _noTransferBeforeMs;
 
-    /// <summary>Checks the disks of the followers while this node leads.</summary>
     public FullFollowerCheck Followers { get; } = new(context);
 
     /// <summary>The space for publishes in bytes, as last reported.</summary>
@@ -81,13 +80,11 @@ internal sealed class DiskCapacity(ReplicaContext context)
     }
 
     /// <summary>Why a virtual host may not publish more on this node; null if it may.</summary>
-    /// <param name="virtualHost">The id of the virtual host.</param>
     /// <param name="bytes">The size of the request plus the size of the requests that wait ahead of it.</param>
     public (RequestOutcome Outcome, LimitReached Limit)? RefusalOfShare(uint virtualHost, long bytes) =>
         Share.Allows(context.Machine, virtualHost, bytes) ? null
             : (RequestOutcome.DiskFull, new LimitReached(NodeLimit.DiskShare, 0));
 
-    /// <summary>Records whether the leader refuses publishes.</summary>
     public void OnLeaderReport(StatusReport report) =>
         _leaderRefusal = report.Refusal == RequestOutcome.Replied ? null : (report.From, report.Refusal, report.Limit);
 

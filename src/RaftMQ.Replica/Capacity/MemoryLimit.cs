@@ -10,7 +10,6 @@ internal sealed class MemoryLimit(ReplicaContext context)
     private readonly Dictionary<ServerId, long> _budgets = [];
     private LogPosition _proposed;
 
-    /// <summary>Records the memory budget that another server has reported.</summary>
     public void OnBudget(ServerId server, long bytes) => _budgets[server] = bytes;
 
     /// <summary>Proposes a new limit if this node leads. Call it before requests are appended.</summary>

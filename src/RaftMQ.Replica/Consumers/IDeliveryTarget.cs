@@ -6,14 +6,12 @@ namespace RaftMQ.Replica.Consumers;
 /// </summary>
 public interface IDeliveryTarget
 {
-    /// <summary>The id of the consumer within the run of the node.</summary>
     uint Id { get; }
 
     /// <summary>The id of the consumer's session. The consumer ends with the session.</summary>
     uint Session { get; }
 
     /// <summary>Called when the consumer was created. Its first message comes after this call.</summary>
-    /// <param name="result">The result of the request that has created the consumer.</param>
     void OnSubscribed(in RequestResult result);
 
     /// <summary>Passes a delivered message to the consumer.</summary>

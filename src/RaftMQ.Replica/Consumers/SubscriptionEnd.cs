@@ -3,7 +3,6 @@ namespace RaftMQ.Replica.Consumers;
 /// <summary>Why a consumer ended without a request of its client.</summary>
 public enum SubscriptionEnd
 {
-    /// <summary>The consumer's queue was deleted.</summary>
     QueueDeleted,
 
     /// <summary>

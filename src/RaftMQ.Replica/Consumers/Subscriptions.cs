@@ -8,7 +8,6 @@ internal sealed class Subscriptions(ReplicaContext context)
 {
     private readonly Dictionary<ulong, IDeliveryTarget> _targets = new(KeyedHash.ComparerOf<ulong>());
 
-    /// <summary>Whether any client of this node consumes.</summary>
     public bool Any => _targets.Count > 0;
 
     /// <summary>

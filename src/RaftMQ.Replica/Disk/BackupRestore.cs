@@ -10,22 +10,23 @@ public static class BackupRestore
     /// <summary>The beginning of 2026, in milliseconds since 1970.</summary>
     private const long EpochMs = 1_767_225_600_000;
 
-    /// <summary>More than a cluster can commit.</summary>
+    /// <summary>An upper bound for the commit rate of any cluster.</summary>
     private const long EntriesPerMs = 100;
 
-    /// <summary>Half of the indexes that a message can name, so that a clock that is far ahead leaves enough indexes.</summary>
+    /// <summary>
+    /// The cap for an index that is derived from the date: half of the index range. So a clock that is far ahead leaves enough
+    /// indexes.
+    /// </summary>
     private const long MaxIndexOfDate = 1L << 47;
 
     /// <summary>Restores a backup into an empty folder.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
     /// <param name="pieces">The backup, in pieces of any size.</param>
     /// <param name="member">The node. Its incarnation is chosen here.</param>
-    /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">Returns a new random number with each call, never zero.</param>
     /// <param name="dateMs">The wall clock, in milliseconds since 1970.</param>
     /// <param name="understands">The supported cluster versions; null for those of this program.</param>
     /// <param name="heap">The memory of the process; null for no limit. A larger state is refused.</param>
-    /// <returns>The restored state and the new identity of the folder.</returns>
     /// <exception cref="StorageRefusedException">This program does not support the cluster version of the backup. The folder is
     /// empty again.</exception>
     /// <exception cref="FormatException">The backup is damaged or incomplete. The folder is empty again.</exception>

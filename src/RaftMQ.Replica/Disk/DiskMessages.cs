@@ -4,7 +4,6 @@ namespace RaftMQ.Replica.Disk;
 /// Tells the <see cref="ReplicaDisk"/> that the log worker has made records durable. The log worker sends this message before it
 /// notifies the replica.
 /// </summary>
-/// <param name="Update">The changes that the log worker has made to the log.</param>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
     /// <inheritdoc/>
@@ -15,14 +14,12 @@ public sealed record LogWritten(LogUpdate Update) : DiskWork
 /// <param name="Count">The total number of spare segments that the log worker needs, including those that it already has.</param>
 public sealed record SparesRequired(int Count) : DiskWork;
 
-/// <summary>A spare segment for the log worker.</summary>
 public sealed record SpareAdded(SpareSegment Spare) : DiskWork;
 
 /// <summary>
 /// Asks the log worker to replace the log by a received snapshot. The <see cref="ReplicaDisk"/> does nothing else until the log
 /// worker replies with <see cref="LogReplaced"/>.
 /// </summary>
-/// <param name="Metadata">The snapshot.</param>
 /// <param name="Kept">The files that stay.</param>
 public sealed record LogReplacement(SnapshotMetadata Metadata, KeptBodies Kept) : DiskWork;
 

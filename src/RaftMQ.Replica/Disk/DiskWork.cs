@@ -14,7 +14,6 @@ public abstract record DiskWork
 /// Appends records to the log. The result is a <see cref="PersistedInput"/> when this write and all earlier writes are durable.
 /// </summary>
 /// <param name="Id">Increases with each write.</param>
-/// <param name="Records">The content of the write.</param>
 /// <param name="Cluster">
 /// Set if this write contains the first entry of a cluster that the node creates or joins. The cluster id is written to the
 /// identity file after the log is durable.
@@ -25,11 +24,9 @@ public sealed record LogWrite(ulong Id, WalWrite Records, ClusterId? Cluster) : 
 /// Reads durable entries for a follower. Completed by <see cref="PeerEntriesLoadedInput"/>, without entries if the log no longer
 /// has them.
 /// </summary>
-/// <param name="Request">The range of entries.</param>
 public sealed record PeerLoad(LoadRequest Request) : DiskWork;
 
 /// <summary>Reads durable, committed entries to apply. Completed by <see cref="ApplyEntriesLoadedInput"/>.</summary>
-/// <param name="First">The first entry.</param>
 /// <param name="Last">The last entry that may be read.</param>
 /// <param name="MaxBytes">
 /// The maximum total size of the payloads to read. The first entry is always read, even if it is larger.

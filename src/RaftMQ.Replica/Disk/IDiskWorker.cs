@@ -27,9 +27,7 @@ public interface IDiskWorker
 /// <param name="Message">A message to the other worker.</param>
 public readonly record struct DiskResult(ReplicaInput? Input, DiskWork? Message)
 {
-    /// <summary>A reply to the replica.</summary>
     public static implicit operator DiskResult(ReplicaInput input) => new(input, null);
 
-    /// <summary>A message to the other worker.</summary>
     public static implicit operator DiskResult(DiskWork message) => new(null, message);
 }

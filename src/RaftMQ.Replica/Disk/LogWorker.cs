@@ -13,11 +13,9 @@ public sealed class LogWorker : IDiskWorker
     private int _requiredSpares;
     private bool _hasWritten = true;
 
-    /// <summary>Continues the log of a folder.</summary>
     public LogWorker(IFileSystem files, ReplicaFolder folder) =>
         (_files, _identity, _log) = (files, folder.Identity, folder.Log.Writer);
 
-    /// <summary>The number of syncs that made writes durable.</summary>
     public long Syncs { get; private set; }
 
     /// <inheritdoc/>

@@ -37,7 +37,6 @@ public sealed record MinorityRecovery(
         ApplyLog(folder, machine, cuts ?? new RecoveryCuts(), progress);
         EngineSnapshot state = machine.Capture();
 
-        // Take the cluster version of the recovered state from the last configuration.
         IReadOnlyList<LogEntry> known = recovered.Configurations;
         LogEntry[] configurations = known.Count > 1 ? [known[0], known[^1]] : [.. known];
         Term lastTerm = recovered.Terms.Count > 0 ? recovered.Terms[^1].Term : recovered.Base.Term;

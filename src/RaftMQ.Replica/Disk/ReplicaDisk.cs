@@ -28,7 +28,6 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     /// <summary>How many spare segments the log worker waits for. 0 if it does not wait.</summary>
     private int _requiredSpares;
 
-    /// <summary>Continues with an opened folder.</summary>
     public ReplicaDisk(IFileSystem files, ReplicaFolder folder)
     {
         (_files, _folder) = (files, folder);
@@ -55,14 +54,15 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int SnapshotStepBytes { get; init; } = 256 * 1024;
 
     /// <summary>
-    /// How many bytes the log may grow for each step of a snapshot. Default 512 KiB. A large snapshot needs two steps of listing
-    /// for each step of writing, so it ends before the log has grown by six times its size. Smaller only in tests.
+    /// How many bytes the log may grow for each step of a snapshot. Default 512 KiB; smaller only in tests. A large snapshot
+    /// takes three steps for each 256 KiB: two to list its bodies, and one to write. So it is complete before the log has grown
+    /// by six times its size.
     /// </summary>
     public int LogBytesPerStep { get; init; } = 512 * 1024;
 
     /// <summary>
-    /// After how many ticks without a write the disk frees the space that it kept for speed. Default 300: with ticks of 50 ms,
-    /// 15 seconds. So the snapshot after <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
+    /// Idle ticks before spare segments and dead bodies are freed. Default 300 (15 seconds), so that the snapshot after
+    /// <see cref="ReplicaOptions.ShrinkAfterMilliseconds"/> comes first.
     /// </summary>
     public int IdleTicks { get; init; } = 300;
 

@@ -3,16 +3,11 @@ namespace RaftMQ.Replica.Disk;
 /// <summary>
 /// The open data folder of a replica. If a crash interrupted a change of the folder, opening the folder completes that change.
 /// </summary>
-/// <param name="Identity">Cluster, node and incarnation.</param>
 /// <param name="IsNew">Whether the folder was empty, so that the incarnation is new.</param>
 /// <param name="Recovered">The content of the log, all of it durable.</param>
-/// <param name="Snapshots">The snapshots of the state.</param>
 /// <param name="Restored">The state from the newest complete snapshot; null if there is none.</param>
 /// <param name="Bodies">The bodies of waiting messages that are no longer in the log.</param>
-/// <param name="Compaction">Frees disk space that is no longer needed.</param>
-/// <param name="Options">The sizes of the log.</param>
 /// <param name="DrawId">Returns random numbers for new files.</param>
-/// <param name="Understands">The cluster versions that this program supports.</param>
 /// <param name="Damage">Descriptions of damaged files that are not needed.</param>
 public sealed record ReplicaFolder(
     ServerIdentity Identity,
@@ -28,12 +23,10 @@ public sealed record ReplicaFolder(
     ClusterVersions Understands,
     IReadOnlyList<string> Damage) : IDisposable
 {
-    /// <summary>The memory of the process. A larger state is not restored.</summary>
     public Heap Heap { get; private init; }
 
     /// <summary>Opens a folder that the caller has locked, and recovers its content.</summary>
     /// <param name="node">The node that should own the folder.</param>
-    /// <param name="options">The sizes of the log.</param>
     /// <param name="drawId">
     /// Returns a new random number with each call, never zero. The numbers identify the incarnation and the segments.
     /// </param>

@@ -1,9 +1,6 @@
 namespace RaftMQ.Replica.Disk;
 
 /// <summary>The state that was restored from a snapshot. The replica continues with the entry after the snapshot.</summary>
-/// <param name="Machine">The restored state machine.</param>
-/// <param name="Metadata">The metadata of the snapshot.</param>
-/// <param name="Bytes">The size of the snapshot.</param>
 /// <param name="Live">The bodies that the state refers to.</param>
 public sealed record RestoredState(QueueEngine Machine, SnapshotMetadata Metadata, long Bytes, LiveBodies Live)
 {

@@ -8,7 +8,9 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
     private readonly Dictionary<ServerId, SnapshotSource> _sources = [];
     private SnapshotSink? _sink;
 
-    /// <summary>Whether the kept files lacked a body at the last attempt. The next attempt then keeps nothing.</summary>
+    /// <summary>
+    /// Whether the last installation failed because the kept files lacked a body. The next attempt then keeps no files.
+    /// </summary>
     private bool _lacksBodies;
 
     /// <summary>The files that stay when the snapshot that is being received is installed.</summary>
@@ -18,7 +20,6 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
         private set => (field, folder.Compaction.Boundary) = (value, value.UpTo);
     } = KeptBodies.None;
 
-    /// <summary>Reads the next piece for a follower.</summary>
     public ReplicaInput Read(SnapshotLoad load)
     {
         if (!_sources.TryGetValue(load.For, out SnapshotSource? source) || source.Snapshot != load.Snapshot)
@@ -84,7 +85,7 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
             {
                 _sink?.Dispose();
 
-                // Without any space, no compaction could shrink kept files that have few live bodies (docs/decisions/0009).
+                // A full disk keeps no files, because compaction would have no space to shrink them (docs/decisions/0009).
                 bool keepsNothing = _lacksBodies || folder.Log.Space == WalSpace.Exhausted;
                 Kept = keepsNothing ? KeptBodies.None : FindKept(piece, piece.Snapshot.Index);
                 _sink = new SnapshotSink(files, folder.Options, folder.DrawId, RequireVersion) { KeptUpTo = Kept.UpTo };
@@ -101,7 +102,6 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
         }
     }
 
-    /// <summary>Deletes the received part of a snapshot.</summary>
     public void Drop()
     {
         _sink?.Drop();

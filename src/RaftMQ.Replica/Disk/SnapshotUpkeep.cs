@@ -67,7 +67,9 @@ internal sealed class SnapshotUpkeep
         Snapshots.Begin(save.Metadata, save.State.Encode(chunkBytes), save.FreesSpace);
     }
 
-    /// <summary>Frees the space that is kept only for speed: files that wait for reuse, and dead parts of body files.</summary>
+    /// <summary>
+    /// Frees spare segments and the dead parts of body files. They are kept under load only because deleting is slow.
+    /// </summary>
     /// <param name="isIdle">Whether the log was not written for a while.</param>
     public void OnTick(bool isIdle)
     {
@@ -155,7 +157,7 @@ internal sealed class SnapshotUpkeep
 
     private long? StepOnce(int stepBytes)
     {
-        // Compaction goes first. With a large backlog one snapshot follows the other, so compaction would never get a turn.
+        // Compaction has priority. With a large backlog, snapshots follow each other without a break, and would starve it.
         bool isUrgent = IsSaving && (IsSnapshotUrgent || _folder.Log.Space != WalSpace.Ample);
         if (_folder.Compaction.IsRunning && !isUrgent)
         {

@@ -7,7 +7,6 @@ internal static class VersionCheck
 {
     /// <summary>Requires that the program supports the version of every configuration.</summary>
     /// <param name="configurations">Entries that contain a membership.</param>
-    /// <param name="understands">The supported versions.</param>
     /// <param name="where">Where the configurations were found. The error message includes this text.</param>
     /// <exception cref="StorageRefusedException">A version is not supported. The message says which, and what to do.</exception>
     public static void Require(IEnumerable<LogEntry> configurations, ClusterVersions understands, string where)

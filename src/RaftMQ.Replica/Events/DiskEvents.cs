@@ -13,15 +13,9 @@ public sealed record DiskFull(long? BudgetBytes) : ReplicaEvent;
 public sealed record DiskReserveUsed(long? BudgetBytes) : ReplicaEvent;
 
 /// <summary>A snapshot of the leader replaced the data of this node.</summary>
-/// <param name="Last">The last log entry in the snapshot.</param>
-/// <param name="Messages">How many messages the snapshot contains.</param>
-/// <param name="Queues">How many queues the snapshot contains.</param>
 public sealed record SnapshotInstalled(LogPosition Last, long Messages, int Queues) : ReplicaEvent;
 
 /// <summary>A snapshot of the leader could not be stored. The leader sends it again.</summary>
-/// <param name="Last">The index of the last log entry in the snapshot.</param>
-/// <param name="From">The leader.</param>
-/// <param name="Reason">The error.</param>
 public sealed record SnapshotNotStored(LogIndex Last, NodeId From, string Reason) : ReplicaEvent
 {
     /// <summary>Returns advice for an operator, for the case that a disk has no space for the snapshot.</summary>

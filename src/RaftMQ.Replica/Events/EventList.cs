@@ -30,6 +30,5 @@ public sealed class EventList<T>(IEnumerable<T> items) : IReadOnlyList<T>, IEqua
     /// <inheritdoc/>
     public override int GetHashCode() => _items.Length;
 
-    /// <summary>The items, separated by commas.</summary>
     public override string ToString() => string.Join(", ", _items);
 }

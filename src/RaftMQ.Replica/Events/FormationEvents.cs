@@ -5,18 +5,12 @@ namespace RaftMQ.Replica.Events;
 public sealed record WaitingToJoin(ClusterId Cluster) : ReplicaEvent;
 
 /// <summary>This node has no data and cannot reach members that are needed for a new cluster.</summary>
-/// <param name="Missing">The unreachable members.</param>
 /// <param name="IsMajorityEnough">Whether a majority of the members may create a cluster.</param>
 public sealed record WaitingForMembers(EventList<Member> Missing, bool IsMajorityEnough) : ReplicaEvent;
 
 /// <summary>All members are reachable. This node waits until another node creates the cluster.</summary>
-/// <param name="Creator">The node that creates the cluster.</param>
 public sealed record WaitingForCreator(NodeId Creator) : ReplicaEvent;
 
-/// <summary>This node creates a cluster.</summary>
-/// <param name="Cluster">The new cluster.</param>
-/// <param name="Reachable">How many members are reachable.</param>
-/// <param name="Members">How many members there are.</param>
 public sealed record ClusterCreated(ClusterId Cluster, int Reachable, int Members) : ReplicaEvent;
 
 /// <summary>A majority of the members has no data and creates a new cluster. The data of the other members is lost.</summary>
@@ -44,19 +38,14 @@ public sealed record CreatorLostLog : ReplicaEvent;
 public sealed record ClusterAbandoned(ClusterId Own, ClusterId Other, LostData? Lost) : ReplicaEvent;
 
 /// <summary>The data of a node that leaves its cluster.</summary>
-/// <param name="Messages">How many messages the node had.</param>
-/// <param name="Queues">How many queues the node had.</param>
-/// <param name="Entries">How many log entries the node had.</param>
 public readonly record struct LostData(long Messages, int Queues, ulong Entries);
 
 /// <summary>
 /// The data folder is an older copy. This node takes no part in its cluster until an operator has emptied the folder.
 /// </summary>
-/// <param name="Evidence">The evidence that the folder is an older copy.</param>
 public sealed record OlderCopyDetected(OlderCopy Evidence) : ReplicaEvent;
 
 /// <summary>This node has caught up with all committed entries, so the damaged files that were set aside are deleted.</summary>
-/// <param name="Files">How many files were deleted.</param>
 public sealed record SetAsideFilesDeleted(int Files) : ReplicaEvent;
 
 /// <summary>The limits in the configuration file are not those of the cluster.</summary>

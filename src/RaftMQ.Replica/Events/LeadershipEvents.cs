@@ -1,13 +1,9 @@
 namespace RaftMQ.Replica.Events;
 
-/// <summary>Another node is the leader.</summary>
 public sealed record LeaderChanged(NodeId Leader, Term Term) : ReplicaEvent;
 
-/// <summary>This node became the leader.</summary>
 public sealed record LeadershipGained(Term Term) : ReplicaEvent;
 
-/// <summary>This node is no longer the leader.</summary>
-/// <param name="Term">The current term.</param>
 public sealed record LeadershipLost(Term Term) : ReplicaEvent;
 
 /// <summary>This leader is stopping, and transfers leadership first.</summary>
@@ -18,7 +14,6 @@ public sealed record LeaderStopping : ReplicaEvent;
 public sealed record LeaderDiskStalled(long StalledMs) : ReplicaEvent;
 
 /// <summary>This leader transfers leadership, because its disk is full.</summary>
-/// <param name="Target">The node that should become the leader.</param>
 public sealed record LeaderFull(NodeId Target) : ReplicaEvent;
 
 /// <summary>The wall clocks of a majority have changed, and dates follow them now.</summary>

@@ -1,10 +1,8 @@
 namespace RaftMQ.Replica.Events;
 
 /// <summary>A change of the members is committed.</summary>
-/// <param name="Members">The members now.</param>
 public sealed record MembersChanged(EventList<Member> Members) : ReplicaEvent;
 
-/// <summary>This node was removed from the cluster.</summary>
 public sealed record NodeRemoved : ReplicaEvent;
 
 /// <summary>This node joined an existing cluster and is a voter now.</summary>
@@ -17,7 +15,6 @@ public sealed record ChangeProposed(ClusterChange Change, LogPosition Position) 
 /// <summary>
 /// This leader promotes servers to voters, because they have caught up. They are learners, or nodes with a new disk.
 /// </summary>
-/// <param name="Nodes">The new voters.</param>
 /// <param name="Replaced">Other nodes that the new voters replace.</param>
 public sealed record VotersPromoted(EventList<NodeId> Nodes, EventList<NodeId> Replaced) : ReplicaEvent;
 
@@ -26,8 +23,6 @@ public sealed record VotersPromoted(EventList<NodeId> Nodes, EventList<NodeId> R
 public sealed record MajorityLost(EventList<NodeId> Nodes) : ReplicaEvent;
 
 /// <summary>This leader raises the version of the cluster.</summary>
-/// <param name="From">The version now.</param>
-/// <param name="To">The new version.</param>
 public sealed record VersionRaiseProposed(int From, int To) : ReplicaEvent;
 
 /// <summary>The cluster is at a version that not every program supports.</summary>

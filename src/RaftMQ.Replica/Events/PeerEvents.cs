@@ -1,13 +1,11 @@
 namespace RaftMQ.Replica.Events;
 
 /// <summary>A follower does not reply to this leader, although there is a connection.</summary>
-/// <param name="Node">The follower.</param>
 /// <param name="SilentMs">How long the follower has not replied.</param>
 /// <param name="HasOlderCopy">Whether the reason is that its data folder is an older copy.</param>
 public sealed record PeerUnreachable(NodeId Node, long SilentMs, bool HasOlderCopy) : ReplicaEvent;
 
 /// <summary>A follower that was reported as unreachable replies again.</summary>
-/// <param name="Node">The follower.</param>
 /// <param name="SilentMs">How long the follower did not reply.</param>
 public sealed record PeerReachable(NodeId Node, long SilentMs) : ReplicaEvent;
 
@@ -18,12 +16,10 @@ public sealed record NodeCutOff : ReplicaEvent;
 public sealed record NodeHeardAgain : ReplicaEvent;
 
 /// <summary>This node dropped a message that breaks the protocol.</summary>
-/// <param name="Reason">What is wrong with the message.</param>
 /// <param name="Dropped">The number of invalid messages that were dropped since the start.</param>
 public sealed record InvalidMessageDropped(NodeId From, string Reason, long Dropped) : ReplicaEvent;
 
 /// <summary>This node applied a committed entry that is invalid: a correct leader would never have appended it.</summary>
-/// <param name="Reason">What is wrong with the entry.</param>
 public sealed record InvalidEntryApplied(LogIndex Entry, string Reason) : ReplicaEvent;
 
 /// <summary>The configuration file and the cluster have different addresses of a node.</summary>
@@ -37,7 +33,6 @@ public sealed record ConfiguredAddressDiffers(Member Configured, Member? Known) 
 public sealed record OwnAddressUnknown(string Configured, string Known) : ReplicaEvent;
 
 /// <summary>A member connects to this leader, but this leader cannot connect to the member.</summary>
-/// <param name="Node">The member.</param>
 /// <param name="Configured">The address that the member announces.</param>
 /// <param name="Known">The member's address in the log.</param>
 public sealed record MemberAddressWrong(NodeId Node, string Configured, string Known) : ReplicaEvent;

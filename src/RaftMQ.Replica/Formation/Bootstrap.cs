@@ -48,7 +48,6 @@ internal sealed class Bootstrap
         }
     }
 
-    /// <summary>The files of a damaged folder, kept until this node has caught up.</summary>
     public SetAsideFiles SetAside { get; }
 
     /// <summary>

@@ -1,9 +1,6 @@
 namespace RaftMQ.Replica.Members;
 
 /// <summary>Reports after each turn whether the leader or the members have changed, and whether this node was removed.</summary>
-/// <param name="bootstrap">Tells whether this node joined a cluster that existed already.</param>
-/// <param name="addresses">Compares the configuration file with the members.</param>
-/// <param name="peers">The connected servers, including former members.</param>
 internal sealed class ClusterMonitor(ReplicaContext context, Bootstrap bootstrap, AddressCheck addresses, PeerDirectory peers)
 {
     private ServerId? _leader;

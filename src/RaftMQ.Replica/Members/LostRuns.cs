@@ -5,7 +5,6 @@ namespace RaftMQ.Replica.Members;
 /// messages that the node's consumers held then go to other consumers. If the process is still alive, it closes its client
 /// connections before the leader ends the run (docs/decisions/0031), and opens a new run later.
 /// </summary>
-/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class LostRuns(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>

@@ -5,7 +5,6 @@ namespace RaftMQ.Replica.Members;
 /// step, and replies when that step is committed. The configuration then records the remaining steps, so any later leader can
 /// continue.
 /// </summary>
-/// <param name="version">Refuses nodes whose program is too old.</param>
 internal sealed class MembershipController(ReplicaContext context, PeerDirectory peers, VersionController version)
 {
     /// <summary>The maximum number of requested changes that wait at the same time.</summary>
@@ -22,7 +21,6 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
     /// </summary>
     public IReadOnlyList<NodeId> LostFolders => _lostFolders.Nodes;
 
-    /// <summary>Accepts a change that an operator has requested.</summary>
     public void Start(PendingChange change)
     {
         change.DeadlineMs = context.NowMs + context.Options.RequestTimeoutMilliseconds;
@@ -50,7 +48,6 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         _lostFolders.OnTick();
     }
 
-    /// <summary>Advances each pending change as far as possible.</summary>
     public void Update()
     {
         for (int i = 0; i < _pending.Count; i++)
@@ -67,7 +64,6 @@ internal sealed class MembershipController(ReplicaContext context, PeerDirectory
         }
     }
 
-    /// <summary>Ends all changes, because the node stops.</summary>
     public void EndAll()
     {
         foreach (PendingChange change in _pending)

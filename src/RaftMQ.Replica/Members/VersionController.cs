@@ -4,8 +4,6 @@ namespace RaftMQ.Replica.Members;
 /// Manages the version of the cluster (docs/decisions/0014). The leader raises the version when every member supports a newer
 /// version. The version never decreases. A program drops every message that has an entry of an unsupported version.
 /// </summary>
-/// <param name="peers">The versions that the members' programs support.</param>
-/// <param name="snapshots">The configurations that are applied.</param>
 internal sealed class VersionController(ReplicaContext context, PeerDirectory peers, SnapshotScheduler snapshots)
 {
     /// <summary>The maximum number of unknown nodes whose versions are remembered.</summary>
@@ -33,7 +31,6 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
 
     private int InForce => context.Core.Membership?.Version ?? 0;
 
-    /// <summary>Raises the version if every member supports a newer one.</summary>
     public void OnTick()
     {
         if (!context.MayChangeMembers)

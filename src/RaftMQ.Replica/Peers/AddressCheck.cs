@@ -27,7 +27,6 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 
     private NodeId Self => context.Identity.Server.Node;
 
-    /// <summary>Records the address with which a node has introduced itself.</summary>
     public void OnMet(ServerIdentity peer, string? address)
     {
         NodeId node = peer.Server.Node;

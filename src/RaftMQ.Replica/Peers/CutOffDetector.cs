@@ -6,7 +6,6 @@ namespace RaftMQ.Replica.Peers;
 /// delayed confirmation does not extend the limit. The limit always ends before a leader redelivers the messages that this node's
 /// consumers hold (docs/decisions/0031).
 /// </summary>
-/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class CutOffDetector(ReplicaContext context, PeerDirectory peers)
 {
     /// <summary>

@@ -4,7 +4,6 @@ namespace RaftMQ.Replica.Peers;
 /// Detects that the whole cluster has nothing to do. Then all nodes tick 20 times more slowly, so heartbeat intervals and
 /// election timeouts are 20 times longer. Only liveness depends on this detection, not safety (docs/decisions/0029).
 /// </summary>
-/// <param name="cutOff">Whether this node waits for a confirmation of the leader.</param>
 internal sealed class IdleDetector(ReplicaContext context, CutOffDetector cutOff)
 {
     private const int Slowdown = 20;

@@ -28,7 +28,6 @@ internal sealed class LinkTargets
         int VisitChanges,
         bool HasLeft);
 
-    /// <summary>The target nodes and their addresses. The dictionary is never modified, only replaced.</summary>
     public IReadOnlyDictionary<NodeId, string> Addresses { get; private set; }
 
     private Dictionary<NodeId, string> ConfiguredPeers =>
@@ -37,8 +36,6 @@ internal sealed class LinkTargets
 
     private NodeId Self => _context.Identity.Server.Node;
 
-    /// <summary>Computes the targets again if something has changed.</summary>
-    /// <returns>Whether this node has just closed its links because it was removed.</returns>
     public bool Update()
     {
         bool hasLeft = HasLeft();

@@ -24,7 +24,6 @@ internal sealed class PeerDirectory(ReplicaContext context)
     public IEnumerable<ServerIdentity> Identities =>
         _peers.Where(peer => peer.Identity is not null).Select(peer => peer.Identity!.Value);
 
-    /// <summary>The servers with which there is a link.</summary>
     public IEnumerable<ServerId> Linked => _peers.Where(peer => peer.Link is not null).Select(peer => peer.Link!.Value.Server);
 
     /// <summary>
@@ -52,7 +51,6 @@ internal sealed class PeerDirectory(ReplicaContext context)
     /// <inheritdoc cref="PeerRecord.HasEnded"/>
     public bool HasEnded(NodeId node) => Find(node) is { HasEnded: true };
 
-    /// <summary>Whether there is a link with exactly this incarnation of the node.</summary>
     public bool IsLinked(ServerId server) => LinkWith(server.Node)?.Server == server;
 
     /// <summary>
@@ -97,7 +95,6 @@ internal sealed class PeerDirectory(ReplicaContext context)
         }
     }
 
-    /// <summary>Records that a server belongs to this cluster.</summary>
     public void OnJoined(ServerId server) =>
         FindOrAdd(server.Node).Identity = new ServerIdentity(context.Identity.Cluster, server);
 

@@ -1,10 +1,6 @@
 namespace RaftMQ.Replica.Peers;
 
 /// <summary>Checks each message from another node, and passes it to the part of the replica that handles it.</summary>
-/// <param name="bootstrap">Gets the first entry of a cluster.</param>
-/// <param name="intake">Gets batches.</param>
-/// <param name="reports">Gets status reports.</param>
-/// <param name="version">Refuses entries of a cluster version that is not supported.</param>
 /// <param name="onOlderCopy">Is called if a message shows that the data folder is an older copy.</param>
 internal sealed class PeerMessageRouter(
     ReplicaContext context, Bootstrap bootstrap, BatchIntake intake, StatusReports reports, VersionController version,

@@ -8,7 +8,6 @@ internal sealed class PeerRecord(NodeId node)
     /// <summary>The identity that the node sent in its last handshake; null if there was no handshake.</summary>
     public ServerIdentity? Identity { get; set; }
 
-    /// <summary>The link with the node; null if there is none.</summary>
     public PeerLink? Link { get; set; }
 
     /// <summary>Whether the node's last process is known to have ended, and no later process was seen.</summary>
@@ -20,7 +19,6 @@ internal sealed class PeerRecord(NodeId node)
 
 /// <summary>A link with another server.</summary>
 /// <param name="SinceTick">When the link came up, in <see cref="ReplicaContext.Ticks"/>.</param>
-/// <param name="Understands">The cluster versions that its program understands.</param>
 internal readonly record struct PeerLink(ServerId Server, long SinceTick, ClusterVersions Understands);
 
 /// <summary>A node of the same cluster that wants a link and is not known as a member.</summary>

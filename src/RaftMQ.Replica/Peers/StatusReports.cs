@@ -4,13 +4,6 @@ namespace RaftMQ.Replica.Peers;
 /// Exchanges <see cref="StatusReport"/> messages between the leader and the followers. So every node knows whether the leader
 /// accepts publishes. The reports also carry the clocks, and tell the leader where clients wait for messages.
 /// </summary>
-/// <param name="capacity">Whether publishes are refused.</param>
-/// <param name="memory">Gets the memory budgets of the others.</param>
-/// <param name="operations">Whether clients wait for messages.</param>
-/// <param name="idle">Whether this node and the others are idle.</param>
-/// <param name="cutOff">Gets the confirmations of the leader.</param>
-/// <param name="lostRuns">Provides the confirmations and the suspected node that this node sends while it leads.</param>
-/// <param name="peers">Tells which processes seem to have ended.</param>
 internal sealed class StatusReports(
     ReplicaContext context, DiskCapacity capacity, MemoryLimit memory, ClientRequests operations, IdleDetector idle,
     CutOffDetector cutOff, LostRuns lostRuns, PeerDirectory peers, ClockSync clocks)

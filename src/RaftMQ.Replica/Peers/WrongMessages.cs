@@ -10,7 +10,6 @@ internal sealed class WrongMessages(ReplicaContext context)
 
     private long? _reportedMs;
 
-    /// <summary>How many invalid messages and entries were found.</summary>
     public long Count { get; private set; }
 
     /// <summary>Counts a dropped message. Does nothing if the reason is null.</summary>

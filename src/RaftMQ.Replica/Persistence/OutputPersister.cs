@@ -5,8 +5,6 @@ namespace RaftMQ.Replica.Persistence;
 /// deleted. Messages that depend on the stored data are sent when the data is durable (Figure 2: "updated on stable storage
 /// before responding").
 /// </summary>
-/// <param name="bootstrap">Tells whether the first entry of the cluster is durable.</param>
-/// <param name="capacity">Whether the disk is full.</param>
 internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstrap, DiskCapacity capacity)
 {
     /// <summary>
@@ -76,7 +74,6 @@ internal sealed class OutputPersister(ReplicaContext context, Bootstrap bootstra
     /// <summary>Whether a truncation of the log at or before the given index is not durable yet.</summary>
     public bool IsTruncatingUpTo(LogIndex index) => _truncation?.From <= index;
 
-    /// <summary>Drops the messages that wait for the disk.</summary>
     public void DropMessages() => _messages.Clear();
 
     /// <summary>Transfers leadership if the disk of this leader has stalled.</summary>

@@ -7,7 +7,6 @@ namespace RaftMQ.Replica.Persistence;
 /// transfer does not help if all disks are equally slow. A full disk does not count as stalled: <see cref="DiskCapacity"/>
 /// handles that case.
 /// </summary>
-/// <param name="capacity">Whether the disk is full.</param>
 internal sealed class StalledDiskCheck(ReplicaContext context, DiskCapacity capacity)
 {
     /// <summary>The oldest write that another server has stored and this disk has not, and when that was first seen.</summary>

@@ -21,7 +21,6 @@ internal sealed class ClientRequests(
     /// <summary>Whether a client of this node waits for a message.</summary>
     public bool AwaitsMessages => _polls.Any || _streamPolls.Any || _subscriptions.Any;
 
-    /// <summary>Starts an operation that a client of this node has sent.</summary>
     public void Start(PendingOperation operation)
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
@@ -68,7 +67,6 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Ends the requests whose deadline has passed.</summary>
     public void OnTick()
     {
         while (deadlines.TakeDue(context.NowMs) is { } due)
@@ -90,7 +88,6 @@ internal sealed class ClientRequests(
         reads.Retry();
     }
 
-    /// <summary>Serves the reads whose index is applied.</summary>
     public void ServeReads()
     {
         while (reads.TakeNext() is { } request)
@@ -106,7 +103,6 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Completes the requests whose payloads the disk has read.</summary>
     public void OnLoaded(IReadOnlyList<ReadOnlyMemory<byte>> payloads)
     {
         foreach ((IContentRequest request, ReceivedMessage[] messages) in contents.OnLoaded(payloads))
@@ -223,7 +219,7 @@ internal sealed class ClientRequests(
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
-                // Keep waiting. If this publish were refused, the later publishes of its chain would overtake it.
+                // Keep waiting. If this publish were refused, the later publishes of its fence would overtake it.
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:

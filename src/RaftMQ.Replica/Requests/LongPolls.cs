@@ -6,8 +6,6 @@ namespace RaftMQ.Replica.Requests;
 /// Holds the receive requests that wait until their queue has a message. They need no log entry while they wait, and do not
 /// depend on a leader.
 /// </summary>
-/// <param name="deadlines">The deadlines of all requests.</param>
-/// <param name="batches">Brings requests into the log.</param>
 internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, BatchSender batches)
 {
     /// <summary>
@@ -19,7 +17,6 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
     private readonly Dictionary<uint, LinkedList<PendingOperation>> _byQueue = new(KeyedHash.ComparerOf<uint>());
     private readonly Dictionary<uint, long> _nextReportMs = new(KeyedHash.ComparerOf<uint>());
 
-    /// <summary>Whether any receive request waits.</summary>
     public bool Any => _byQueue.Count > 0;
 
     /// <summary>Returns a copy of the list of waiting receive requests.</summary>
@@ -49,7 +46,6 @@ internal sealed class LongPolls(ReplicaContext context, Deadlines deadlines, Bat
         return true;
     }
 
-    /// <summary>Removes a receive request, if it waits here.</summary>
     public void Remove(PendingOperation receive)
     {
         if (receive.PollPlace is not { List: { } receives } place)

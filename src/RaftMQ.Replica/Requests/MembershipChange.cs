@@ -66,7 +66,6 @@ public sealed record MemberAddition(Member Newcomer) : MembershipChange
     }
 }
 
-/// <summary>Removes a node.</summary>
 public sealed record MemberRemoval(NodeId Node) : MembershipChange
 {
     /// <inheritdoc/>
@@ -85,7 +84,6 @@ public sealed record MemberRemoval(NodeId Node) : MembershipChange
 /// Replaces a voter by a new node. Both change in one step, after the new node has received the log. So the number of voters
 /// never decreases.
 /// </summary>
-/// <param name="Leaves">The voter that is removed.</param>
 /// <param name="Newcomer">The new node and its addresses.</param>
 public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : MembershipChange
 {
@@ -121,8 +119,6 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
 }
 
 /// <summary>Changes the addresses of a node.</summary>
-/// <param name="PeerAddress">The new address for the other nodes.</param>
-/// <param name="ClientAddress">The new address for clients.</param>
 public sealed record MemberMove(NodeId Node, string PeerAddress, string ClientAddress) : MembershipChange
 {
     /// <inheritdoc/>

@@ -5,8 +5,6 @@ namespace RaftMQ.Replica.Requests;
 /// Replied: there is a piece. Overloaded: another backup is in progress. NoLeader: the node belongs to no cluster yet. Stopping:
 /// the node is stopping. OutcomeUnknown: the backup was aborted.
 /// </param>
-/// <param name="Data">The bytes of the piece.</param>
-/// <param name="IsLast">Whether this is the last piece.</param>
 public readonly record struct BackupPiece(RequestOutcome Outcome, ReadOnlyMemory<byte> Data = default, bool IsLast = false);
 
 /// <summary>
@@ -24,7 +22,6 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
     /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
-    /// <summary>Whether this is the first piece.</summary>
     internal bool IsFirst { get; } = previous is null;
 
     /// <summary>The progress of the backup, which all its requests share.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>How a change of the cluster ended.</summary>
 public enum ChangeOutcome
 {
     /// <summary>
@@ -29,7 +28,6 @@ public enum ChangeOutcome
 }
 
 /// <summary>The result of a change of the cluster.</summary>
-/// <param name="Outcome">How the change ended.</param>
 /// <param name="Reason">Why the change was refused, or what it waited for; otherwise null.</param>
 /// <param name="Leader">The leader that this node knew, if any.</param>
 public readonly record struct ChangeResult(ChangeOutcome Outcome, ChangeRefusal? Reason, NodeId? Leader);
@@ -39,7 +37,6 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
 {
     private ChangeResult? _result;
 
-    /// <summary>The change that the operator wants.</summary>
     public ClusterChange Change => change;
 
     /// <inheritdoc/>
@@ -54,7 +51,6 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
     /// <summary>The log position of the first step of the change, once that step is proposed.</summary>
     internal LogPosition? Position { get; set; }
 
-    /// <summary>Whether a transfer of leadership has begun.</summary>
     internal bool HasBegun { get; set; }
 
     internal long DeadlineMs { get; set; }

@@ -35,10 +35,8 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<IReadOnlyList<ReceivedMessage>>(outcome, 0, leader) { Limit = limit });
 
-    /// <summary>Finds the messages.</summary>
     internal void Find(QueueEngine queues, LogIndex index) => (_found, Index) = (find(queues), index);
 
-    /// <summary>Ends with the messages and their payloads.</summary>
     internal void End(ReceivedMessage[] messages, NodeId? leader) =>
         End(new ReadResult<IReadOnlyList<ReceivedMessage>>(RequestOutcome.Replied, Index.Value, leader, messages));
 

@@ -1,6 +1,5 @@
 namespace RaftMQ.Replica.Requests;
 
-/// <summary>The stage that a request to the queues has reached.</summary>
 internal enum OperationStage : byte
 {
     /// <summary>The request is in no batch, so it was certainly not executed.</summary>
@@ -18,7 +17,6 @@ internal enum OperationStage : byte
     /// <summary>A receive request was applied, and its payloads are being read from disk.</summary>
     Loading,
 
-    /// <summary>The request has its result.</summary>
     Done,
 }
 
@@ -27,7 +25,6 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
 {
     private OperationResult _result;
 
-    /// <summary>The encoded request and its properties.</summary>
     public QueueRequest Request => request;
 
     /// <summary>Reserves memory for the messages of a receive request; null for no limit.</summary>

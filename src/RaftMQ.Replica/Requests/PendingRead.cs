@@ -13,8 +13,6 @@ internal interface IPendingRead
 /// <summary>The result of a read.</summary>
 /// <param name="Outcome">How the read ended. There is a value only after <see cref="RequestOutcome.Replied"/>.</param>
 /// <param name="Index">The log index of the state that was read.</param>
-/// <param name="Leader">The leader that this node knew, if any.</param>
-/// <param name="Value">The value that was read.</param>
 public readonly record struct ReadResult<TValue>(RequestOutcome Outcome, ulong Index, NodeId? Leader, TValue? Value = default)
 {
     /// <summary>The limit of a node that was reached, if that is why the read was refused.</summary>

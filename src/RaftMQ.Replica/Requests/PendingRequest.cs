@@ -13,7 +13,6 @@ public abstract class PendingRequest
     /// <summary>Any object that the owner of the replica needs to find the client again. The replica does not use it.</summary>
     public object? Owner { get; set; }
 
-    /// <summary>Whether the request has its result.</summary>
     public abstract bool HasEnded { get; }
 
     /// <summary>The id of the read index that the request waits for, if any (thesis §6.4).</summary>
@@ -37,7 +36,6 @@ public abstract class PendingRequest
     public abstract void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default);
 }
 
-/// <summary>A request with a result.</summary>
 public abstract class PendingRequest<TResult> : PendingRequest
 {
     private protected PendingRequest()

@@ -11,12 +11,11 @@ public sealed class PublishFence(uint epoch)
 {
     private volatile bool _isBroken;
 
-    /// <summary>The epoch that the publishes must carry.</summary>
     public uint Epoch => epoch;
 
-    /// <summary>Whether a publish of the chain was refused, so that all later publishes are refused, too.</summary>
+    /// <summary>Whether a publish was refused, so that all later publishes are refused, too.</summary>
     public bool IsBroken => _isBroken;
 
-    /// <summary>Marks the chain as broken. Called when one of its publishes was refused, and will be retried.</summary>
+    /// <summary>Called when one of the publishes was refused, and will be retried.</summary>
     public void Break() => _isBroken = true;
 }

@@ -8,7 +8,6 @@ public readonly record struct QueueRequest
     /// <summary>The request as it goes into a batch.</summary>
     public ReadOnlyMemory<byte> Encoded { get; private init; }
 
-    /// <summary>The kind of the encoded operation.</summary>
     public OperationKind Kind { get; private init; }
 
     /// <summary>The user who sends the request, for reports about its log entry; null for the node itself.</summary>

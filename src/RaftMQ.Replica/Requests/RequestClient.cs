@@ -4,7 +4,6 @@ namespace RaftMQ.Replica.Requests;
 /// The client that sends a request. The requests of one client take effect in the order in which it sent them. A client or a
 /// virtual host that causes much work is slowed down, and other clients overtake it.
 /// </summary>
-/// <param name="VirtualHost">The id of the virtual host in which the client works.</param>
 /// <param name="Connection">
 /// Any object that is equal for all requests of one connection. Within a virtual host, all requests that have no connection count
 /// as one client.

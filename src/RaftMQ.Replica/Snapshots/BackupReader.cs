@@ -20,10 +20,8 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     /// <summary>Whether the backup waits for a new snapshot.</summary>
     public bool WantsSnapshot => _backup is { Snapshot: null } backup && snapshots.Newest.Index < backup.From;
 
-    /// <summary>The snapshot that is read.</summary>
     public LogPosition? Snapshot => _backup?.Snapshot;
 
-    /// <summary>Whether a piece was read for a backup, not for a follower.</summary>
     public static bool IsForBackup(SnapshotLoad load) => load.For.Node == default;
 
     /// <summary>Starts a client's request for the next piece, or for the first piece of a new backup.</summary>

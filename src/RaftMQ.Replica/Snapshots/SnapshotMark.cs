@@ -10,13 +10,11 @@ internal readonly record struct SnapshotMark(LogPosition Last, long LiveBytes, l
     /// <summary>
     /// The number of bytes that stay on disk because of this snapshot, although the later state does not need them.
     /// </summary>
-    /// <param name="later">The mark of the later state.</param>
     /// <param name="paddingShare">The padding of the log is divided by this number, so that it counts less.</param>
     public long HoldsBack(in SnapshotMark later, int paddingShare = 1) =>
         LiveBytes - later.LiveBytes + LogBytesTo(later, paddingShare);
 
     /// <summary>The number of bytes that were added to the log between this snapshot and a later state.</summary>
-    /// <param name="later">The mark of the later state.</param>
     /// <param name="paddingShare">The padding of the log is divided by this number, so that it counts less.</param>
     public long LogBytesTo(in SnapshotMark later, int paddingShare) =>
         later.LoggedBytes - LoggedBytes + ((later.PaddingBytes - PaddingBytes) / paddingShare);

@@ -18,9 +18,7 @@ internal sealed class SnapshotRelay(ReplicaContext context)
     private long? _failureReportedMs;
 
     /// <summary>Tells the disk which snapshots to keep and to read.</summary>
-    /// <param name="output">The output of Raft, with the pieces to read and to write.</param>
     /// <param name="isDiskFull">Whether the disk is too full to keep old entries for followers that catch up.</param>
-    /// <param name="backup">The snapshot that a backup reads.</param>
     public void Update(RaftOutput output, bool isDiskFull, LogPosition? backup)
     {
         KeepUnderWay(isDiskFull, backup);

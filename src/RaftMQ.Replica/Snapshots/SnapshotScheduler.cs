@@ -4,7 +4,6 @@ namespace RaftMQ.Replica.Snapshots;
 /// Decides when the state is saved as a snapshot (§7; docs/decisions/0008). The next start continues after the snapshot, and the
 /// disk can reuse the log before it. Each replica decides for itself.
 /// </summary>
-/// <param name="capacity">The free space on the disk.</param>
 /// <param name="contents">
 /// Knows which payloads still have to be read from disk. A snapshot waits for these reads, because the disk deletes payloads that
 /// no snapshot refers to.
@@ -60,7 +59,10 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// </summary>
     private const int NearlyEmptyShare = 16;
 
-    /// <summary>More than a single entry takes with its padding. Otherwise <see cref="WantsEntry"/> would never end.</summary>
+    /// <summary>
+    /// More than one entry with its padding. With a lower threshold, the entry that <see cref="WantsEntry"/> asks for would
+    /// trigger the next one.
+    /// </summary>
     private const int SomePagesBytes = 32 * 1024;
 
     private LogTime _appliedTime;
@@ -76,7 +78,6 @@ internal sealed class SnapshotScheduler(ReplicaContext context, DiskCapacity cap
     /// <summary>The snapshot before the newest; equal to the newest if there is only one snapshot.</summary>
     private SnapshotMark _older;
 
-    /// <summary>The last entry in the newest snapshot.</summary>
     public LogPosition Newest => _newest.Last;
 
     /// <summary>
