@@ -34,9 +34,15 @@ public sealed partial class QueueEngine
 
     /// <summary>The statistics of an exchange, or null if the exchange does not exist.</summary>
     /// <param name="exchange">Empty for the default exchange.</param>
-    public ExchangeStatistics? StatisticsOf(uint virtualHost, Utf8Text exchange) => exchange.IsEmpty
-        ? _state.VirtualHosts.Find(virtualHost) is { } host ? StatisticsOfDefault(host) : null
-        : _state.Topology.Find(virtualHost, exchange) is { } found ? StatisticsOf(found) : null;
+    public ExchangeStatistics? StatisticsOf(uint virtualHost, Utf8Text exchange)
+    {
+        if (exchange.IsEmpty)
+        {
+            return _state.VirtualHosts.Find(virtualHost) is { } host ? StatisticsOfDefault(host) : null;
+        }
+
+        return _state.Topology.Find(virtualHost, exchange) is { } found ? StatisticsOf(found) : null;
+    }
 
     /// <summary>The statistics of all exchanges that clients have published to. Apply no entry while you enumerate.</summary>
     public IEnumerable<ExchangeStatistics> StatisticsOfExchanges() =>

@@ -81,18 +81,14 @@ internal sealed class ReplicaContext(
     public bool MayPropose => LeadsWithFullState && Clock.IsSet;
 
     /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
-    public RequestOutcome? Refusal
+    public RequestOutcome? Refusal => Core.Role switch
     {
-        get
-        {
-            bool isLeader = Core.Role == Role.Leader;
-            return IsStopping ? RequestOutcome.Stopping
-                : !isLeader && !Options.Forward ? RequestOutcome.NotLeader
-                : IsExcluded ? RequestOutcome.NoLeader
-                : !isLeader && IsLagging ? RequestOutcome.NotReady
-                : null;
-        }
-    }
+        _ when IsStopping => RequestOutcome.Stopping,
+        not Role.Leader when !Options.Forward => RequestOutcome.NotLeader,
+        _ when IsExcluded => RequestOutcome.NoLeader,
+        not Role.Leader when IsLagging => RequestOutcome.NotReady,
+        _ => null,
+    };
 
     /// <summary>The number of ticks since the start. No ticks happen while the process is suspended.</summary>
     public long Ticks { get; private set; }

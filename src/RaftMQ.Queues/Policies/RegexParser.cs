@@ -11,6 +11,12 @@ internal sealed class RegexParser
     private const string Word = "azAZ09__";
     private const string Space = "\t\r  ";
 
+    private static readonly (string Name, string Ranges)[] NamedClasses =
+    [
+        ("alpha", "azAZ"), ("digit", "09"), ("alnum", "azAZ09"), ("lower", "az"), ("upper", "AZ"), ("xdigit", "09afAF"),
+        ("word", Word), ("space", Space), ("punct", "!/:@[`{~"),
+    ];
+
     private static readonly SearchValues<char> CountCharacters = SearchValues.Create("0123456789,");
     private static readonly SearchValues<char> NameCharacters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_");
@@ -80,7 +86,13 @@ internal sealed class RegexParser
 
     private (int Min, int Max)? Quantifier()
     {
-        (int Min, int Max)? counts = Take("*") ? (0, NoEnd) : Take("+") ? (1, NoEnd) : Take("?") ? (0, 1) : Counts();
+        (int Min, int Max)? counts = TakeAny("*", "+", "?") switch
+        {
+            "*" => (0, NoEnd),
+            "+" => (1, NoEnd),
+            "?" => (0, 1),
+            _ => Counts(),
+        };
 
         // A lazy quantifier matches the same names as a greedy quantifier.
         Require(counts is null || Take("?") || !Take("+"), "possessive quantifiers are not supported");
@@ -129,26 +141,31 @@ internal sealed class RegexParser
         return first;
     };
 
-    private Part Atom(int depth) =>
-        Take("(") ? Group(depth + 1)
-        : Take("^") || Take(@"\A") ? Check(StateKind.Start)
-        : Take("$") || Take(@"\z") || Take(@"\Z") ? Check(StateKind.End)
-        : Take(@"\b") ? Check(StateKind.Boundary)
-        : Take(@"\B") ? Check(StateKind.NoBoundary)
-        : Take(".") ? Read(Bits.Of("\n\n"), inverts: true)
-        : Take("[^") ? Read(Class(), inverts: true)
-        : Take("[") ? Read(Class())
-        : Read(Item(out _));
+    private Part Atom(int depth) => TakeAny("(", "^", @"\A", "$", @"\z", @"\Z", @"\b", @"\B", ".", "[^", "[") switch
+    {
+        "(" => Group(depth + 1),
+        "^" or @"\A" => Check(StateKind.Start),
+        "$" or @"\z" or @"\Z" => Check(StateKind.End),
+        @"\b" => Check(StateKind.Boundary),
+        @"\B" => Check(StateKind.NoBoundary),
+        "." => Read(Bits.Of("\n\n"), inverts: true),
+        "[^" => Read(Class(), inverts: true),
+        "[" => Read(Class()),
+        _ => Read(Item(out _)),
+    };
 
     private Part Group(int depth)
     {
         Require(depth <= MaxDepth, $"groups may have {MaxDepth} levels");
         bool ignoredCase = _ignoresCase;
-        (StateKind Kind, bool IsBehind)? look = Take("?=") ? (StateKind.Lookaround, false)
-            : Take("?!") ? (StateKind.NoLookaround, false)
-            : Take("?<=") ? (StateKind.Lookaround, true)
-            : Take("?<!") ? (StateKind.NoLookaround, true)
-            : null;
+        (StateKind Kind, bool IsBehind)? look = TakeAny("?=", "?!", "?<=", "?<!") switch
+        {
+            "?=" => (StateKind.Lookaround, false),
+            "?!" => (StateKind.NoLookaround, false),
+            "?<=" => (StateKind.Lookaround, true),
+            "?<!" => (StateKind.NoLookaround, true),
+            _ => null,
+        };
         if (look is null && (Take("?<") || Take("?P<")))
         {
             _place += Math.Max(0, Rest.IndexOfAnyExcept(NameCharacters));
@@ -196,9 +213,7 @@ internal sealed class RegexParser
 
     private Bits NamedClass()
     {
-        string? ranges = Take("alpha:]") ? "azAZ" : Take("digit:]") ? "09" : Take("alnum:]") ? "azAZ09" : Take("lower:]") ? "az"
-            : Take("upper:]") ? "AZ" : Take("xdigit:]") ? "09afAF" : Take("word:]") ? Word : Take("space:]") ? Space
-            : Take("punct:]") ? "!/:@[`{~" : null;
+        string? ranges = Array.Find(NamedClasses, named => Take(named.Name + ":]")).Ranges;
         Require(ranges is not null, "this named class is not supported");
         return Bits.Of(ranges ?? "");
     }
@@ -265,6 +280,9 @@ internal sealed class RegexParser
         Require(_states.Count <= NameRegex.MaxStates, "it is too large");
         return _states.Count - 1;
     }
+
+    /// <summary>Takes the first of the texts that comes next; null if none does.</summary>
+    private string? TakeAny(params string[] texts) => Array.Find(texts, Take);
 
     private bool Take(string text)
     {

@@ -133,11 +133,22 @@ internal sealed class DeadLetters(
         scope.Work += steps;
         scope.SpendOnDeadLetter(withCopies);
         _delayMs = route.DelayMs;
-        return withCopies > state.Limits.MaxWorkPerRequest ? DeadLetterOutcome.TooMuchWork
-            : origin.Deaths.Count > Origin.MaxDeaths ? DeadLetterOutcome.TooManyDeaths
-            : route.NeedsHeaders ? DeadLetterOutcome.NeedsHeaders
-            : _isOwed && _targets.Count == 0 ? DeadLetterOutcome.TargetGone
-            : null;
+        if (withCopies > state.Limits.MaxWorkPerRequest)
+        {
+            return DeadLetterOutcome.TooMuchWork;
+        }
+
+        if (origin.Deaths.Count > Origin.MaxDeaths)
+        {
+            return DeadLetterOutcome.TooManyDeaths;
+        }
+
+        if (route.NeedsHeaders)
+        {
+            return DeadLetterOutcome.NeedsHeaders;
+        }
+
+        return _isOwed && _targets.Count == 0 ? DeadLetterOutcome.TargetGone : null;
     }
 
     private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)

@@ -36,10 +36,12 @@ internal sealed class HostAndPolicyChanges(EngineState state, RequestScope scope
     public RequestResult Execute(in DeleteVirtualHost delete)
     {
         VirtualHostState? host = state.VirtualHosts.Find(delete.Name);
-        Refusal refusal = host is null ? Refusal.NoSuchVirtualHost
-            : host.Id == 0 ? Refusal.Reserved
-            : delete.IfEmpty && !IsEmpty(host) ? Refusal.NotEmpty
-            : Refusal.None;
+        Refusal refusal = host switch
+        {
+            null => Refusal.NoSuchVirtualHost,
+            { Id: 0 } => Refusal.Reserved,
+            _ => delete.IfEmpty && !IsEmpty(host) ? Refusal.NotEmpty : Refusal.None,
+        };
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };

@@ -143,10 +143,17 @@ internal sealed class Publishing(
             return default;
         }
 
-        return _targets.Count == 0 && publish.MustRoute ? new RequestResult { Refusal = Refusal.NoRoute }
-            : !isGroupValid ? new RequestResult { Refusal = Refusal.InvalidGroup }
-            : publish.Id.IsEmpty ? default
-            : CheckId(publish);
+        if (_targets.Count == 0 && publish.MustRoute)
+        {
+            return new RequestResult { Refusal = Refusal.NoRoute };
+        }
+
+        if (!isGroupValid)
+        {
+            return new RequestResult { Refusal = Refusal.InvalidGroup };
+        }
+
+        return publish.Id.IsEmpty ? default : CheckId(publish);
     }
 
     /// <summary>

@@ -37,15 +37,21 @@ internal sealed class Purging(
         }
 
         Queue queue = state.Queues.Find(change.Queue)!;
-        RequestResult result =
-            !queue.Messages.TryGet(change.Handle.Position, out StoredMessage stored) || queue.Id != change.Handle.QueueId
-                ? new() { Refusal = Refusal.NoSuchMessage }
-            : stored.State == MessageState.Held ? new() { Refusal = Refusal.MessageHeld }
-            : queue.IsDelayQueue && change.Action == MessageAction.Redrive ? MakeDue(queue, stored)
-            : change.Action == MessageAction.Move ? Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost))
-            : change.Action == MessageAction.Redrive && stored.Holder != Holder.Parked ? RetryNow(queue, stored)
-            : TryTreat(queue, stored, change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge) ? default
-            : new() { Refusal = Refusal.TargetFull };
+        if (!queue.Messages.TryGet(change.Handle.Position, out StoredMessage stored) || queue.Id != change.Handle.QueueId)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchMessage };
+        }
+
+        Treatment treatment = change.Action == MessageAction.Redrive ? Treatment.Redrive : Treatment.Purge;
+        RequestResult result = change.Action switch
+        {
+            _ when stored.State == MessageState.Held => new() { Refusal = Refusal.MessageHeld },
+            MessageAction.Move => Move(queue, stored, new(change.Target.Bytes, queue.Name.VirtualHost)),
+            MessageAction.Redrive when queue.IsDelayQueue => MakeDue(queue, stored),
+            MessageAction.Redrive when stored.Holder != Holder.Parked => RetryNow(queue, stored),
+            _ when TryTreat(queue, stored, treatment) => default,
+            _ => new() { Refusal = Refusal.TargetFull },
+        };
         if (result.Refusal != Refusal.None)
         {
             return result;

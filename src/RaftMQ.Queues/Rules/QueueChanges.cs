@@ -106,11 +106,13 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
 
         long next = (long)queue.NextSequence - 1;
         bool isNew = queue.Offsets.Find(store.Reader) is null;
-        RequestResult refused = !queue.IsStream ? new RequestResult { Refusal = Refusal.NotStream }
-            : store.Offset > next ? new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = next }
-            : !isNew ? default
-            : store.Offset is null ? new RequestResult { Refusal = Refusal.NoSuchOffset }
-            : state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader));
+        RequestResult refused = store.Offset switch
+        {
+            _ when !queue.IsStream => new RequestResult { Refusal = Refusal.NotStream },
+            { } offset when offset > next => new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = next },
+            null when isNew => new RequestResult { Refusal = Refusal.NoSuchOffset },
+            _ => isNew ? state.CheckDefinition(queue.Host, Resource.Offsets, 1, StoredOffsets.BytesOf(store.Reader)) : default,
+        };
         if (refused.Refusal != Refusal.None)
         {
             return refused;

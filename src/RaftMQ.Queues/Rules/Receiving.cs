@@ -40,12 +40,14 @@ internal sealed class Receiving(EngineState state, RequestScope scope, MessageMo
             return new RequestResult { Refusal = Refusal.NoSuchQueue };
         }
 
-        Refusal refusal = queue.IsLockedFor(scope.Run, receive.Session) ? Refusal.Locked
-            : queue.IsStream ? Refusal.IsStream
-            : queue.Settings is { SingleActiveConsumer: true, Type: not QueueType.Classic } ? Refusal.SingleActiveConsumer
-            : receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null
-                ? Refusal.ConsumerExists
-            : Refusal.None;
+        bool isIdTaken = receive.Consumer != 0 && state.Consumers.Find(Holder.Of(scope.Run, receive.Consumer)) is not null;
+        Refusal refusal = queue.Settings switch
+        {
+            _ when queue.IsLockedFor(scope.Run, receive.Session) => Refusal.Locked,
+            _ when queue.IsStream => Refusal.IsStream,
+            { SingleActiveConsumer: true, Type: not QueueType.Classic } => Refusal.SingleActiveConsumer,
+            _ => isIdTaken ? Refusal.ConsumerExists : Refusal.None,
+        };
         return refusal == Refusal.None && receive.Consumer != 0 ? state.CheckConsumer(queue, receive.User)
             : new RequestResult { Refusal = refusal };
     }

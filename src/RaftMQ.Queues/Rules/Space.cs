@@ -59,14 +59,27 @@ internal sealed class Space(EngineState state)
     /// <param name="queues">The target queues, all in one virtual host. If the list is empty, no space is needed.</param>
     /// <param name="bytes">The length of the message, which is stored only once.</param>
     /// <param name="memoryBytes">The memory that the message adds to the state.</param>
-    public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes) => queues.Count == 0 ? default
-        : state.Check(queues[0].Host, Resource.Messages, _plannedInAll.Messages + queues.Count)
-            is { Refusal: not Refusal.None } tooMany ? tooMany
-        : state.Check(queues[0].Host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { Refusal: not Refusal.None } large ? large
-        : state.CheckMemory(
-            queues[0].Host,
-            memoryBytes + _plannedMemory.Added - _plannedMemory.Freed,
-            _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish);
+    public RequestResult Check(List<Queue> queues, long bytes, long memoryBytes)
+    {
+        if (queues.Count == 0)
+        {
+            return default;
+        }
+
+        VirtualHostState host = queues[0].Host;
+        if (state.Check(host, Resource.Messages, _plannedInAll.Messages + queues.Count) is { Refusal: not Refusal.None } tooMany)
+        {
+            return tooMany;
+        }
+
+        if (state.Check(host, Resource.Bytes, _plannedInAll.Bytes + bytes) is { Refusal: not Refusal.None } tooLarge)
+        {
+            return tooLarge;
+        }
+
+        Growth growth = _plannedMemory.Freed > 0 ? Growth.Move : Growth.Publish;
+        return state.CheckMemory(host, memoryBytes + _plannedMemory.Added - _plannedMemory.Freed, growth);
+    }
 
     /// <summary>Checks the shared limits for a message that moves to other queues. Only additional copies count.</summary>
     /// <param name="queues">The target queues, at least one.</param>

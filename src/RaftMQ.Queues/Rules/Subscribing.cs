@@ -102,12 +102,19 @@ internal sealed class Subscribing(EngineState state, RequestScope scope, Message
             return new RequestResult { Refusal = Refusal.NoSuchQueue };
         }
 
-        Refusal refusal = queue.IsLockedFor(scope.Run, subscribe.Session) ? Refusal.Locked
-            : state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null ? Refusal.ConsumerExists
-            : IsShutOut(queue, subscribe) ? Refusal.ExclusiveConsumer
-            : Refusal.None;
-        return refusal == Refusal.None ? state.CheckConsumer(queue, subscribe.User)
-            : new RequestResult { Refusal = refusal };
+        if (queue.IsLockedFor(scope.Run, subscribe.Session))
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        if (state.Consumers.Find(Holder.Of(scope.Run, subscribe.Consumer)) is not null)
+        {
+            return new RequestResult { Refusal = Refusal.ConsumerExists };
+        }
+
+        return IsShutOut(queue, subscribe)
+            ? new RequestResult { Refusal = Refusal.ExclusiveConsumer }
+            : state.CheckConsumer(queue, subscribe.User);
     }
 
     /// <summary>Checks a <see cref="SetPrefetch"/> or a <see cref="Cancel"/>.</summary>

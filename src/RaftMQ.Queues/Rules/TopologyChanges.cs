@@ -7,11 +7,13 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
     public RequestResult Execute(in DeclareExchange declare)
     {
         Exchange? exchange = Topology.Find(declare.VirtualHost, declare.Exchange);
-        Refusal refusal = !new QueueName(declare.Exchange.Bytes).IsValid ? Refusal.InvalidName
-            : !state.VirtualHosts.Exists(declare.VirtualHost) ? Refusal.NoSuchVirtualHost
-            : exchange is not null ? (exchange.Settings.Matches(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer)
-            : Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved
-            : Refusal.None;
+        Refusal refusal = exchange switch
+        {
+            _ when !new QueueName(declare.Exchange.Bytes).IsValid => Refusal.InvalidName,
+            _ when !state.VirtualHosts.Exists(declare.VirtualHost) => Refusal.NoSuchVirtualHost,
+            null => Topology.IsPredefined(declare.Exchange) ? Refusal.Reserved : Refusal.None,
+            _ => exchange.Settings.Matches(declare.Settings) ? Refusal.None : Refusal.SettingsDiffer,
+        };
         if (refusal != Refusal.None)
         {
             return new RequestResult { Refusal = refusal };
@@ -87,32 +89,45 @@ internal sealed class TopologyChanges(EngineState state, RequestScope scope, Que
         Exchange? source = Topology.Find(bind.VirtualHost, bind.Exchange);
         Exchange? exchange = bind.ToExchange ? Topology.Find(bind.VirtualHost, bind.Target) : null;
         Queue? queue = bind.ToExchange ? null : state.Queues.Find(new QueueName(bind.Target.Bytes, bind.VirtualHost));
-        Refusal refusal = bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty) ? Refusal.Reserved
-            : source is null || (bind.ToExchange && exchange is null) ? Refusal.NoSuchExchange
-            : !bind.ToExchange && queue is null ? Refusal.NoSuchQueue
-            : Refusal.None;
-        if (refusal != Refusal.None)
+        if (bind.Exchange.IsEmpty || (bind.ToExchange && bind.Target.IsEmpty))
         {
-            return new RequestResult { Refusal = refusal };
+            return new RequestResult { Refusal = Refusal.Reserved };
         }
 
-        if (!bind.Removes && !HashWeight.IsAllowed(source!.Settings.Type, bind.RoutingKey))
+        if (source is null || (bind.ToExchange && exchange is null))
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchExchange };
+        }
+
+        if (!bind.ToExchange && queue is null)
+        {
+            return new RequestResult { Refusal = Refusal.NoSuchQueue };
+        }
+
+        if (!bind.Removes && !HashWeight.IsAllowed(source.Settings.Type, bind.RoutingKey))
         {
             return new RequestResult { Refusal = Refusal.InvalidWeight };
         }
 
         scope.Work += Work.Definition + (bind.Parts * Work.Comparison);
         var arguments = new FieldTable(bind.Arguments.Encoded.ToArray());
-        var binding = new Binding(Topology.FreeBinding, source!, bind.RoutingKey.Copy(), arguments)
+        var binding = new Binding(Topology.FreeBinding, source, bind.RoutingKey.Copy(), arguments)
         {
             Queue = queue,
             Exchange = exchange,
         };
         Binding? existing = Topology.Find(binding.Identity);
-        return existing is null && bind.Removes ? new RequestResult { Changed = new(0, HasEffect: false) }
-            : queue?.IsLockedFor(scope.Run, bind.Session) == true ? new RequestResult { Refusal = Refusal.Locked }
-            : existing is not null ? Change(existing, bind.Removes)
-            : Add(binding);
+        if (existing is null && bind.Removes)
+        {
+            return new RequestResult { Changed = new(0, HasEffect: false) };
+        }
+
+        if (queue?.IsLockedFor(scope.Run, bind.Session) == true)
+        {
+            return new RequestResult { Refusal = Refusal.Locked };
+        }
+
+        return existing is null ? Add(binding) : Change(existing, bind.Removes);
     }
 
     private void AddDelayQueue(Exchange exchange)

@@ -98,12 +98,15 @@ internal sealed class EngineState
         long own = (host.Used(resource) + amount) / factor;
         long others = (VirtualHosts.Used(resource) - host.Used(resource)) / factor;
         long limit = Limits[ResourceRow.Of(resource).ClusterLimit];
-        return amount <= 0 ? default
-            : host.Info.IsDeleted ? new RequestResult { Refusal = Refusal.NoSuchVirtualHost }
-            : host.Info.Limits[resource] is { } most && own > most ? Reached(resource, LimitScope.VirtualHost, most)
-            : own + others > limit ? Reached(resource, LimitScope.Cluster, limit)
-            : own > SharedLimit.ShareOf(limit, others) ? Reached(resource, LimitScope.VirtualHostShare, limit)
-            : default;
+        return host.Info.Limits[resource] switch
+        {
+            _ when amount <= 0 => default,
+            _ when host.Info.IsDeleted => new RequestResult { Refusal = Refusal.NoSuchVirtualHost },
+            { } most when own > most => Reached(resource, LimitScope.VirtualHost, most),
+            _ when own + others > limit => Reached(resource, LimitScope.Cluster, limit),
+            _ when own > SharedLimit.ShareOf(limit, others) => Reached(resource, LimitScope.VirtualHostShare, limit),
+            _ => default,
+        };
     }
 
     /// <summary>Checks that a request may take the given number of steps of <see cref="Work"/>.</summary>

@@ -27,17 +27,13 @@ internal sealed class BackupReader(ReplicaContext context, SnapshotScheduler sna
     /// <summary>Starts a client's request for the next piece, or for the first piece of a new backup.</summary>
     public void Start(PendingBackup request)
     {
-        RequestOutcome outcome = !request.IsFirst
-            ? _backup == request.Progress
-                ? RequestOutcome.Replied
-                : RequestOutcome.OutcomeUnknown
-            : context.IsStopping
-                ? RequestOutcome.Stopping
-                : _backup is not null
-                    ? RequestOutcome.Overloaded
-                    : context.Applied.Index == LogIndex.Zero
-                        ? RequestOutcome.NoLeader
-                        : RequestOutcome.Replied;
+        RequestOutcome outcome = request.IsFirst switch
+        {
+            false => _backup == request.Progress ? RequestOutcome.Replied : RequestOutcome.OutcomeUnknown,
+            true when context.IsStopping => RequestOutcome.Stopping,
+            true when _backup is not null => RequestOutcome.Overloaded,
+            true => context.Applied.Index == LogIndex.Zero ? RequestOutcome.NoLeader : RequestOutcome.Replied,
+        };
         if (outcome != RequestOutcome.Replied)
         {
             End(request, new BackupPiece(outcome));
