@@ -18,7 +18,7 @@ public interface IPeerEvents
     /// add that node soon.
     /// </summary>
     /// <param name="understands">The cluster versions that the node's program supports.</param>
-    void OnStranger(NodeId node, ClusterVersions understands);
+    void OnUnknownNode(NodeId node, ClusterVersions understands);
 
     /// <summary>Called when the connections to and from a server are both open.</summary>
     /// <param name="understands">The cluster versions that the server's program supports.</param>

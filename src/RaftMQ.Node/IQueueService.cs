@@ -68,7 +68,7 @@ public interface IQueueService
     ValueTask<ReadResult<IReadOnlyList<ReceivedMessage>>> ReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, bool isLocal, CancellationToken cancellation);
 
-    /// <inheritdoc cref="PendingAppend"/>
+    /// <inheritdoc cref="PendingStreamPoll"/>
     ValueTask<RequestOutcome> WaitForAppendAsync(uint stream, long nextOffset, int waitMs, CancellationToken cancellation);
 
     /// <summary>

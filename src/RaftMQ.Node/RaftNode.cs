@@ -152,7 +152,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     /// <inheritdoc/>
     public ValueTask<RequestOutcome> WaitForAppendAsync(
         uint stream, long nextOffset, int waitMs, CancellationToken cancellation) =>
-        PostAsync(new PendingAppend(stream, nextOffset, waitMs), cancellation);
+        PostAsync(new PendingStreamPoll(stream, nextOffset, waitMs), cancellation);
 
     /// <inheritdoc/>
     public ValueTask<ChangeResult> ChangeAsync(ClusterChange change, CancellationToken cancellation) =>
@@ -207,7 +207,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
     void IPeerEvents.OnPeerMet(ServerIdentity peer, string? address) => _inbox.Post(new PeerMetInput(peer, address));
 
-    void IPeerEvents.OnStranger(NodeId node, ClusterVersions understands) => _inbox.Post(new StrangerInput(node, understands));
+    void IPeerEvents.OnUnknownNode(NodeId node, ClusterVersions understands) =>
+        _inbox.Post(new UnknownNodeInput(node, understands));
 
     void IPeerEvents.OnLinkUp(ServerId server, ClusterVersions understands)
     {

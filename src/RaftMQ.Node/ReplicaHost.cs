@@ -51,8 +51,8 @@ internal sealed class ReplicaHost : IReplicaPorts
 
         var log = new LogWorker(shared, _folder);
         _log = new DiskThread("raftmq-log", log, isUrgent: true, inbox, () => log.Syncs, OnDiskFailure, loads.Log);
-        int scrubRestTicks = options.ScrubPauseMs / BackgroundTimer.TickMs;
-        _diskWorker = new ReplicaDisk(shared, _folder) { ScrubRestTicks = scrubRestTicks };
+        int scrubPauseTicks = options.ScrubPauseMs / BackgroundTimer.TickMs;
+        _diskWorker = new ReplicaDisk(shared, _folder) { ScrubPauseTicks = scrubPauseTicks };
         _disk = new DiskThread(
             "raftmq-disk", _diskWorker, isUrgent: false, inbox, () => files.UsedBytes, OnDiskFailure, loads.Disk);
         _progress.OnRecovered(_folder.Restored?.Metadata.Last.Index ?? LogIndex.Zero, _folder.Recovered.LastIndex);

@@ -22,7 +22,7 @@ public sealed class Origin : IEquatable<Origin>
     {
         var reader = new PayloadReader(encoded);
         (Encoded, Exchange, RoutingKey) = (encoded, reader.Text(), reader.Text());
-        (HasMoreKeys, WasDelayed, OwedTo) = (reader.Flag(), reader.Flag(), reader.SmallNumber());
+        (HasMoreKeys, WasDelayed, RetryTarget) = (reader.Flag(), reader.Flag(), reader.SmallNumber());
         PendingId = WasDelayed ? reader.Text() : default;
         (Rejections, IsInQuorumQueue, LastExchange) = ((int)reader.Number(int.MaxValue), reader.Flag(), reader.Text());
         _deaths = new Death[reader.Byte()];
@@ -42,7 +42,7 @@ public sealed class Origin : IEquatable<Origin>
         }
 
         IsValid = reader.IsValid && reader.IsAtEnd;
-        Hash = RecordHash.OfBytes(Identity.Origin, encoded.Span);
+        Hash = RecordHash.OfBytes(HashSeeds.Origin, encoded.Span);
     }
 
     /// <summary>The last exchange that the message came through; empty for the default exchange.</summary>
@@ -76,7 +76,7 @@ public sealed class Origin : IEquatable<Origin>
     /// The id of the only queue that this message may be sent to; 0 if there is no such restriction. When a target queue of a
     /// dead letter is full, the source queue keeps a copy for a retry. That copy has the id of the full target here.
     /// </summary>
-    internal uint OwedTo { get; }
+    internal uint RetryTarget { get; }
 
     /// <summary>
     /// The deduplication id of a message that waits in an exchange; otherwise empty. The queues check it when the message is due.
@@ -148,7 +148,7 @@ public sealed class Origin : IEquatable<Origin>
         return Encode(target.Exchange, target.RoutingKey ?? RoutingKey, marks, Exchange, deaths);
     }
 
-    internal Origin WithOwedTo(uint queue) => Encode(
+    internal Origin WithRetryTarget(uint queue) => Encode(
         Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, queue, Rejections, Id: PendingId), LastExchange, _deaths);
 
     internal Origin Delayed(Utf8Text id = default) => WasDelayed && id == PendingId ? this
@@ -158,7 +158,7 @@ public sealed class Origin : IEquatable<Origin>
     /// Returns the origin that this dead letter has after it enters a quorum queue. The encoded size stays the same.
     /// </summary>
     internal Origin InQuorumQueue() => Rejections == 0 ? this
-        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, OwedTo, Rejections, true), LastExchange, _deaths);
+        : Encode(Exchange, RoutingKey, new Marks(HasMoreKeys, WasDelayed, RetryTarget, Rejections, true), LastExchange, _deaths);
 
     /// <summary>
     /// Whether sending the dead letter to this queue would form a cycle. That is the case if the queue has dead-lettered the
@@ -201,7 +201,7 @@ public sealed class Origin : IEquatable<Origin>
         writer.Text(routingKey);
         writer.Flag(marks.HasMoreKeys);
         writer.Flag(marks.WasDelayed);
-        writer.Number(marks.OwedTo);
+        writer.Number(marks.RetryTarget);
         if (marks.WasDelayed)
         {
             writer.Text(marks.Id);
@@ -227,6 +227,6 @@ public sealed class Origin : IEquatable<Origin>
     }
 
     private readonly record struct Marks(
-        bool HasMoreKeys, bool WasDelayed, uint OwedTo = 0, int Rejections = 0, bool IsInQuorumQueue = false,
+        bool HasMoreKeys, bool WasDelayed, uint RetryTarget = 0, int Rejections = 0, bool IsInQuorumQueue = false,
         Utf8Text Id = default);
 }

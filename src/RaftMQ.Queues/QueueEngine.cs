@@ -38,7 +38,7 @@ public sealed partial class QueueEngine
     /// <summary>
     /// The number of messages in all queues, in any state. Messages of deleted queues that await cleanup do not count.
     /// </summary>
-    public long MessageCount => Used(Resource.Messages) - _state.Queues.Remains.Sum(queue => queue.Messages.Count);
+    public long MessageCount => Used(Resource.Messages) - _state.Queues.PendingCleanup.Sum(queue => queue.Messages.Count);
 
     /// <summary>The bytes of all messages in the log. A shared body counts once.</summary>
     public long MessageBytes => Used(Resource.Bytes);
@@ -72,7 +72,7 @@ public sealed partial class QueueEngine
     /// </summary>
     public long NextAdvanceMs =>
         _state.VirtualHosts.FirstDeleted is not null || _state.Topology.FirstDeleted is not null
-        || _state.Queues.Remains.Count > 0 ? 0
+        || _state.Queues.PendingCleanup.Count > 0 ? 0
         : Math.Min(_state.Queues.NextDueMs, _state.RequestKeys.NextDropMs);
 
     internal EngineState State => _state;

@@ -12,7 +12,7 @@ namespace RaftMQ.Replica;
 /// </param>
 internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLetterHeaderSource headers)
 {
-    private readonly Rest _rest = new();
+    private readonly Cooldown _cooldown = new();
     private LogPosition _proposed;
     private long? _proposedMs;
     private bool _mayPropose;
@@ -27,12 +27,12 @@ internal sealed class LogTimer(ReplicaContext context, ClockSync clocks, DeadLet
             _proposedMs = null;
             if (context.LeaderEntryWork > context.Machine.Limits.MaxWorkPerEntry / 4)
             {
-                _rest.Begin(proposedMs);
+                _cooldown.Begin(proposedMs);
             }
         }
 
-        _rest.OnTick(context.NowMs, context.Options.Raft.TickMilliseconds);
-        _mayPropose = !IsUnderWay && !_rest.IsOn;
+        _cooldown.OnTick(context.NowMs, context.Options.Raft.TickMilliseconds);
+        _mayPropose = !IsUnderWay && !_cooldown.IsActive;
     }
 
     /// <inheritdoc cref="SkipTimeInput"/>

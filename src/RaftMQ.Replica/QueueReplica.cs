@@ -180,7 +180,7 @@ public sealed class QueueReplica
     public int ReadsToServe => _reads.ToServe;
 
     /// <summary>How many invalid messages and entries of peers were found.</summary>
-    public long WrongMessages => _context.WrongMessages.Count;
+    public long InvalidMessages => _context.InvalidMessages.Count;
 
     public int ElectionTimeoutMs => _context.ElectionTimeoutMs;
 
@@ -239,7 +239,7 @@ public sealed class QueueReplica
             case RequestInput { Request: PendingOperation operation }:
                 _requests.Start(operation);
                 break;
-            case RequestInput { Request: PendingAppend poll }:
+            case RequestInput { Request: PendingStreamPoll poll }:
                 _requests.Start(poll);
                 break;
             case RequestInput { Request: PendingChange change }:
@@ -325,8 +325,8 @@ public sealed class QueueReplica
             case PeerMetInput met:
                 _links.OnPeerMet(met.Peer, met.Address);
                 break;
-            case StrangerInput stranger:
-                _version.OnStranger(stranger);
+            case UnknownNodeInput stranger:
+                _version.OnUnknownNode(stranger);
                 break;
             case AsideRemovedInput removed:
                 _bootstrap.SetAside.OnRemoved(removed);

@@ -39,7 +39,7 @@ internal sealed class ReplicaContext(
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 
-    public WrongMessages WrongMessages => field ??= new WrongMessages(this);
+    public InvalidMessages InvalidMessages => field ??= new InvalidMessages(this);
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
     public long NowMs { get; private set; }

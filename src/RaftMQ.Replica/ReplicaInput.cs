@@ -46,7 +46,7 @@ public sealed record PeerMetInput(ServerIdentity Peer, string? Address = null) :
 /// <summary>
 /// A node that has no cluster and is not a known member tried to connect, and was refused. An operator may add the node soon.
 /// </summary>
-public sealed record StrangerInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
+public sealed record UnknownNodeInput(NodeId Node, ClusterVersions Understands) : ReplicaInput;
 
 /// <summary>There is a connection to another server, in both directions.</summary>
 public sealed record LinkUpInput(ServerId Server, ClusterVersions Understands) : ReplicaInput;

@@ -42,7 +42,7 @@ public sealed class ClusterVersionTests
         var stranger = new Member(new NodeId(2), 0, "mq2:7000", "mq2:8080");
         var tooNew = new ClusterVersions(2, 3);
 
-        ((IPeerEvents)leader).OnStranger(stranger.Node, tooNew);
+        ((IPeerEvents)leader).OnUnknownNode(stranger.Node, tooNew);
         ChangeResult result = await leader.ChangeAsync(new MemberAddition(stranger), TestContext.Current.CancellationToken);
 
         result.Reason.ShouldBe(new VersionNotSupported(stranger.Node, tooNew, Version: 1));

@@ -32,7 +32,7 @@ internal static class DerivedState
         }
 
         yield return new { Keys = state.Memory.RequestKeys.Items, Ids = state.Memory.MessageIds.Items };
-        yield return new { state.Queues.NextDueMs, Remains = state.Queues.Remains.Count };
+        yield return new { state.Queues.NextDueMs, PendingCleanup = state.Queues.PendingCleanup.Count };
         foreach (Resource resource in ResourceRow.OfEngine.Select(row => row.Resource))
         {
             IEnumerable<long> ofHosts =

@@ -69,7 +69,7 @@ internal sealed class EngineInvariants
 
     private static void CheckTotals(QueueEngine engine)
     {
-        Message[] messages = [.. engine.State.Queues.InOrder.Concat(engine.State.Queues.Remains)
+        Message[] messages = [.. engine.State.Queues.InOrder.Concat(engine.State.Queues.PendingCleanup)
             .SelectMany(queue => queue.Messages.InOrder(), (_, stored) => stored.Message)];
         long bytes = messages.DistinctBy(message => (message.Entry, message.Offset)).Sum(message => message.Length);
         (engine.Used(Resource.Messages), engine.MessageBytes).ShouldBe((messages.Length, bytes), "Q2: totals are the sums");

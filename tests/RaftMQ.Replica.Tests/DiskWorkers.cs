@@ -4,11 +4,11 @@ using RaftMQ.Storage.Files;
 namespace RaftMQ.Replica.Tests;
 
 /// <summary>The two workers of a disk, one after the other in one thread.</summary>
-internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubRestTicks = 72_000, int? stepBytes = null)
+internal sealed class DiskWorkers(IFileSystem files, ReplicaFolder folder, int scrubPauseTicks = 72_000, int? stepBytes = null)
     : IDisposable
 {
     private readonly LogWorker _log = new(files, folder);
-    private readonly ReplicaDisk _disk = stepBytes is not { } bytes ? new(files, folder) { ScrubRestTicks = scrubRestTicks }
+    private readonly ReplicaDisk _disk = stepBytes is not { } bytes ? new(files, folder) { ScrubPauseTicks = scrubPauseTicks }
         : new(files, folder) { SnapshotChunkBytes = bytes, SnapshotStepBytes = bytes, LogBytesPerStep = 2 * bytes };
 
     private readonly List<DiskWork> _logWork = [];

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.Pages;
 /// </summary>
 internal sealed class PairSet(PageStore<Pair, PairSet.Nothing> store)
 {
-    private readonly SortedPages<Pair, Nothing> _pairs = new(store, identity: 0);
+    private readonly SortedPages<Pair, Nothing> _pairs = new(store, seed: 0);
 
     public bool IsEmpty => _pairs.Count == 0;
 

@@ -5,8 +5,8 @@ namespace RaftMQ.Queues.Pages;
 /// takes constant time, because a page that a capture can see is copied before it changes. The collection keeps the sum of the
 /// hashes of its items, so the hash of the state cannot miss a change.
 /// </summary>
-/// <param name="identity">The hash seed of this collection; 0 for a collection without a hash.</param>
-internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long identity)
+/// <param name="seed">The hash seed of this collection; 0 for a collection without a hash.</param>
+internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> store, long seed)
     where TKey : unmanaged, IComparable<TKey>
     where TValue : struct, IPageValue
 {
@@ -22,7 +22,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
 
     public void Clear()
     {
-        store.CountItems(identity == 0 ? 0 : -Count, -Bytes);
+        store.CountItems(seed == 0 ? 0 : -Count, -Bytes);
         (_root, Count, Bytes, Hash) = (null, 0, 0, 0);
     }
 
@@ -87,7 +87,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
         ulong sum = 0;
         foreach ((TKey key, TValue value) in Capture().Items())
         {
-            sum += identity == 0 ? 0 : HashOf(key, value);
+            sum += seed == 0 ? 0 : HashOf(key, value);
         }
 
         return sum;
@@ -160,7 +160,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     private void Account(TKey key, in TValue value, int sign)
     {
         Count += sign;
-        if (identity != 0)
+        if (seed != 0)
         {
             long bytes = sign * (long)value.Bytes;
             Bytes += bytes;
@@ -172,7 +172,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     private ulong HashOf(TKey key, in TValue value)
     {
         var item = new Item { Key = key, Value = value };
-        return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), identity);
+        return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(new ReadOnlySpan<Item>(in item)), seed);
     }
 
     /// <summary>

@@ -22,7 +22,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
             topology.Remove(exchange);
         }
 
-        while (work > 0 && topology.MayRemove && state.Queues.FirstRemains is { } queue)
+        while (work > 0 && topology.MayRemove && state.Queues.FirstPendingCleanup is { } queue)
         {
             topology.RemoveDead(queue.Bindings);
             for (; work > 0 && queue.Messages.TryGetFrom(0, out StoredMessage stored); work--)
@@ -32,7 +32,7 @@ internal sealed class Cleanup(EngineState state, RequestScope scope, QueueRemova
                 queue.Messages.Forget(stored.Position, stored.Message);
             }
 
-            state.Queues.UpdateRemains(queue);
+            state.Queues.UpdatePendingCleanup(queue);
         }
     }
 

@@ -25,13 +25,13 @@ internal sealed class DeadLetters(
     /// <summary>
     /// The target queues that are full. For each full target, the source queue keeps a copy of the dead letter and retries later.
     /// </summary>
-    private readonly List<Queue> _owed = [];
+    private readonly List<Queue> _fullTargets = [];
 
     /// <inheritdoc cref="Routing.Route.DelayMs"/>
     private long _delayMs;
 
     /// <summary>Whether the current message is a copy for one target that was full.</summary>
-    private bool _isOwed;
+    private bool _isRetryCopy;
 
     // The inputs from which the cached origin was computed. Many messages of a queue often become dead letters together, and can
     // then share one origin.
@@ -111,17 +111,17 @@ internal sealed class DeadLetters(
     {
         _targets.Clear();
         Route route = default;
-        _isOwed = before is { OwedTo: not 0 };
-        origin = _isOwed ? before!.WithOwedTo(0)
+        _isRetryCopy = before is { RetryTarget: not 0 };
+        origin = _isRetryCopy ? before!.WithRetryTarget(0)
             : queue.IsDelayQueue ? before!
             : OriginAfter(queue, before, reason, queue.Settings.DeadLetters!);
-        if (!_isOwed)
+        if (!_isRetryCopy)
         {
             Utf8Text exchange = queue.IsDelayQueue ? new(queue.Name.Utf8) : origin.Exchange;
             var envelope = new Envelope(queue.Host.Id, exchange, origin.RoutingKey, properties, origin.HasMoreKeys, origin);
             route = router.Find(envelope with { MayWait = !origin.WasDelayed }, _targets);
         }
-        else if (state.Queues.Find(before!.OwedTo) is { } target)
+        else if (state.Queues.Find(before!.RetryTarget) is { } target)
         {
             _targets.Add(target);
         }
@@ -148,7 +148,7 @@ internal sealed class DeadLetters(
             return DeadLetterOutcome.NeedsHeaders;
         }
 
-        return _isOwed && _targets.Count == 0 ? DeadLetterOutcome.TargetGone : null;
+        return _isRetryCopy && _targets.Count == 0 ? DeadLetterOutcome.TargetGone : null;
     }
 
     private DeadLetterOutcome Move(Queue queue, in Message message, Origin origin, ulong? group)
@@ -165,9 +165,9 @@ internal sealed class DeadLetters(
         // The source queue keeps one copy for each full target, and the origin of that copy contains the target's id. To get an
         // upper bound for the memory, the space check uses the id with the longest encoding.
         int accepting = _targets.Count;
-        _targets.AddRange(Enumerable.Repeat(queue, _owed.Count));
+        _targets.AddRange(Enumerable.Repeat(queue, _fullTargets.Count));
         Origin largest = _delayMs > 0 ? origin.Delayed() : origin;
-        largest = _owed.Count == 0 ? largest : largest.WithOwedTo(uint.MaxValue);
+        largest = _fullTargets.Count == 0 ? largest : largest.WithRetryTarget(uint.MaxValue);
         if (space.CheckMove(_targets, message, largest, idBytes, queue.IsDelayQueue) is { Refusal: not Refusal.None } refused)
         {
             return OutcomeOf(refused);
@@ -177,13 +177,13 @@ internal sealed class DeadLetters(
             .ExpiringWithin(queue.IsDelayQueue ? message.TimeToLiveMs : null)
             .Returned(_targets.Count > 1 ? Message.Flag.Shared : Message.Flag.None);
         AddCopies(accepting, letter, origin, group, isDue: queue.IsDelayQueue);
-        foreach (Queue full in _owed)
+        foreach (Queue full in _fullTargets)
         {
             long steps = (origin.Deaths.Count * Work.Message) + (origin.Encoded.Length / Work.BytesPerStep);
             scope.Work += steps;
             scope.SpendOnDeadLetter(steps);
             arrivals.Add(
-                queue, letter.DeadOf(message.Reason), origin.WithOwedTo(full.Id), group, Holder.Retried, NextRetryMs(queue));
+                queue, letter.DeadOf(message.Reason), origin.WithRetryTarget(full.Id), group, Holder.Retried, NextRetryMs(queue));
         }
 
         return DeadLetterOutcome.Sent;
@@ -241,17 +241,22 @@ internal sealed class DeadLetters(
         // may become due before that consumer gets its next delivery.
         bool MustWaitFor(Queue to) =>
             space.CheckQueue(to, message.BodyLength).Refusal != Refusal.None && !Space.DeadLettersRefused(to);
-        _owed.Clear();
-        _owed.AddRange(_targets.Where(MustWaitFor));
+        _fullTargets.Clear();
+        _fullTargets.AddRange(_targets.Where(MustWaitFor));
         _targets.RemoveAll(MustWaitFor);
-        return _isOwed && _owed.Count > 0 ? DeadLetterOutcome.Refused : ids.Refusal == Refusal.None ? null : OutcomeOf(ids);
+        if (_isRetryCopy && _fullTargets.Count > 0)
+        {
+            return DeadLetterOutcome.Refused;
+        }
+
+        return ids.Refusal == Refusal.None ? null : OutcomeOf(ids);
     }
 
     /// <summary>Removes the targets that would form a cycle, and the full targets.</summary>
     /// <returns>Whether the dead letter goes to the remaining targets.</returns>
     private bool TryChooseTargets(DeadLetterStrategy strategy, in Message message, Origin origin)
     {
-        _owed.Clear();
+        _fullTargets.Clear();
         (int routed, int kept) = (_targets.Count, 0);
         for (int i = 0; i < routed; i++)
         {
@@ -269,7 +274,7 @@ internal sealed class DeadLetters(
             }
             else if (strategy == DeadLetterStrategy.AtLeastOnce)
             {
-                _owed.Add(to);
+                _fullTargets.Add(to);
             }
         }
 

@@ -139,7 +139,7 @@ internal sealed class QueueChanges(EngineState state, RequestScope scope, QueueR
         }
 
         // These ids have only 32 bits, and wrap. So they cannot follow the date, and skip 2²⁷ to 2²⁸ values instead.
-        uint skipped = (1U << 27) + (uint)(RecordHash.Of(Identity.Engine, state.LastIndex) >> 37);
+        uint skipped = (1U << 27) + (uint)(RecordHash.Of(HashSeeds.Engine, state.LastIndex) >> 37);
         state.Queues.NextId += skipped;
         state.Topology.NextBinding += skipped;
         return default;

@@ -9,7 +9,7 @@ internal sealed class RequestRules
     private readonly EngineState _state;
     private readonly RequestScope _scope;
     private readonly KeyedRequests _keys;
-    private readonly Assignment _assignment;
+    private readonly Dispatcher _dispatcher;
 
     public RequestRules(EngineState state, RequestScope scope)
     {
@@ -21,7 +21,7 @@ internal sealed class RequestRules
         var removal = new QueueRemoval(state, scope);
         var cleanup = new Cleanup(state, scope, removal);
         Moves = new MessageMoves(state, scope, deadLetters, grouping);
-        _assignment = new Assignment(state, scope, Moves, removal);
+        _dispatcher = new Dispatcher(state, scope, Moves, removal);
         _keys = new KeyedRequests(state, scope);
         Publishing = new Publishing(state, scope, router, space, arrivals, deduplication);
         Receiving = new Receiving(state, scope, Moves, grouping);
@@ -35,7 +35,7 @@ internal sealed class RequestRules
         Transactions = new Transactions(state, scope, Settling, Publishing, space);
         Purging = new Purging(state, scope, Moves, deadLetters, Queues);
         Runs = new Runs(state, scope, Subscribing, removal);
-        Time = new TimeSteps(state, scope, Moves, _assignment, removal, cleanup);
+        Time = new TimeSteps(state, scope, Moves, _dispatcher, removal, cleanup);
     }
 
     public Publishing Publishing { get; }
@@ -98,7 +98,7 @@ internal sealed class RequestRules
             _keys.Remember(request, result);
         }
 
-        _assignment.ServeChanged(_scope.EndsSessions
+        _dispatcher.ServeChanged(_scope.EndsSessions
             ? _state.Limits.WorkPerAdvance
             : int.CreateSaturating(_state.Limits.WorkPerRequest + ((long)_state.Limits.WorkPerMessage * _scope.Messages)));
         return result;

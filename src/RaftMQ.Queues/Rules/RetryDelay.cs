@@ -22,7 +22,7 @@ internal static class RetryDelay
         }
 
         delay = Math.Min(delay, settings.MaxRetryDelayMs);
-        ulong hash = RecordHash.Of(Identity.Of(Identity.RetryDelay, queue), position, (ulong)failures);
+        ulong hash = RecordHash.Of(HashSeeds.Of(HashSeeds.RetryDelay, queue), position, (ulong)failures);
         return delay - (long)(hash % (((ulong)delay / 4) + 1));
     }
 }

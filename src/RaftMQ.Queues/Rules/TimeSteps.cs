@@ -5,7 +5,7 @@ namespace RaftMQ.Queues.Rules;
 /// requests left unfinished. Both parts have a budget.
 /// </summary>
 internal sealed class TimeSteps(
-    EngineState state, RequestScope scope, MessageMoves moves, Assignment assignment, QueueRemoval removal, Cleanup cleanup)
+    EngineState state, RequestScope scope, MessageMoves moves, Dispatcher dispatcher, QueueRemoval removal, Cleanup cleanup)
 {
     /// <summary>The maximum number of queues that evict expired deduplication ids in one AdvanceTime.</summary>
     private const int MaxDrops = 1_000;
@@ -55,7 +55,7 @@ internal sealed class TimeSteps(
         while (work > 0 && state.Queues.NextWithWork(host) is { } queue)
         {
             state.VirtualHosts.SetServedLast(host, queue.Id);
-            work -= assignment.Serve(queue, Math.Min(work, state.Limits.WorkPerTurn));
+            work -= dispatcher.Serve(queue, Math.Min(work, state.Limits.WorkPerTurn));
         }
     }
 
@@ -110,7 +110,7 @@ internal sealed class TimeSteps(
             }
         }
 
-        assignment.Serve(queue, 0);
+        dispatcher.Serve(queue, 0);
         return done;
     }
 

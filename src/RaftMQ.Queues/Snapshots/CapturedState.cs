@@ -10,7 +10,8 @@ internal sealed class CapturedState
         Consumers = state.Consumers.Capture();
 
         // With many queues, most have not changed since the last capture. Reuse their cached captures.
-        Queues = [.. state.Queues.InOrder.Concat(state.Queues.Remains).Select(each => each.Captured ??= new CapturedQueue(each))];
+        IEnumerable<Queue> queues = state.Queues.InOrder.Concat(state.Queues.PendingCleanup);
+        Queues = [.. queues.Select(each => each.Captured ??= new CapturedQueue(each))];
         Topology = new TopologyRecord(state);
         RequestKeys = CapturedKeys.Of(state.RequestKeys);
         Accounts = state.Accounts;

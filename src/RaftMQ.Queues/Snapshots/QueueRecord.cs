@@ -28,7 +28,7 @@ internal sealed record QueueRecord(uint Id, QueueName Name, QueueDeclaration Dec
 
     public bool IsPaused { get; private init; }
 
-    /// <summary>Whether the queue was deleted and still waits for cleanup; see <see cref="QueueTable.Remains"/>.</summary>
+    /// <summary>Whether the queue was deleted and still waits for cleanup; see <see cref="QueueTable.PendingCleanup"/>.</summary>
     public bool IsDeleted { get; private init; }
 
     /// <summary>

@@ -92,7 +92,7 @@ internal sealed class SnapshotDecoder(IEnumerator<ReadOnlyMemory<byte>> chunks, 
         _state.Queues.Add(queue);
         ReadGroupsAndOffsets(queue);
         (long ready, long held, long origins) = (NextCount(), NextCount(), NextCount());
-        var difference = default(MessageDifference);
+        var difference = default(MessageDelta);
         for (long i = 0; i < ready; i++)
         {
             PayloadReader reader = Begin();

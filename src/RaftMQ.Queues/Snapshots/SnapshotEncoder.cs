@@ -54,11 +54,11 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
             + state.Topology.EncodedBytes
             + (state.Accounts.Version == 0 ? 0 : MaxAccountHeadBytes + state.Accounts.EncodedBytes)
             + memory.EncodedOriginBytes
-            + ((state.Queues.Count + state.Queues.Remains.Count) * MaxQueueBytes) + state.Queues.NameBytes
-            + ((state.Queues.Count + state.Queues.Remains.Count) * 2L * (1 + state.Policies.MaxNameBytes))
+            + ((state.Queues.Count + state.Queues.PendingCleanup.Count) * MaxQueueBytes) + state.Queues.NameBytes
+            + ((state.Queues.Count + state.Queues.PendingCleanup.Count) * 2L * (1 + state.Policies.MaxNameBytes))
             + (memory.GroupMembers.Items * MaxGroupBytes) + (state.VirtualHosts.Used(Resource.Offsets) * MaxOffsetBytes)
-            + (memory.Ready.Items * MessageDifference.MaxBytes)
-            + (memory.Held.Items * (MessageDifference.MaxBytes + MaxHoldBytes))
+            + (memory.Ready.Items * MessageDelta.MaxBytes)
+            + (memory.Held.Items * (MessageDelta.MaxBytes + MaxHoldBytes))
             + ((memory.RequestKeys.Items + memory.MessageIds.Items) * MaxKeyBytes);
     }
 
@@ -202,7 +202,7 @@ internal sealed class SnapshotEncoder(CapturedState state, int chunkBytes)
         _writer.Number(queue.Held.Count);
         _writer.Number(queue.Origins.Count);
         yield return default;
-        var difference = default(MessageDifference);
+        var difference = default(MessageDelta);
         foreach ((ulong position, Message message) in queue.Ready.Items())
         {
             difference.Write(_writer, position, message);

@@ -20,7 +20,7 @@ internal sealed class StateHash(EngineState state)
     {
         ulong hash = OfSmallParts() + state.Topology.ComputeHash() + state.VirtualHosts.ComputeHash()
             + state.Policies.ComputeHash() + state.RequestKeys.ComputeHash();
-        foreach (Queue queue in state.Queues.InOrder.Concat(state.Queues.Remains))
+        foreach (Queue queue in state.Queues.InOrder.Concat(state.Queues.PendingCleanup))
         {
             hash += Of(queue);
         }
@@ -31,11 +31,11 @@ internal sealed class StateHash(EngineState state)
     private ulong OfSmallParts()
     {
         EngineRecord.Of(state).Write(_writer);
-        ulong hash = RecordHash.Take(Identity.Engine, _writer) + state.Consumers.Hash + state.Accounts.Hash;
+        ulong hash = RecordHash.Take(HashSeeds.Engine, _writer) + state.Consumers.Hash + state.Accounts.Hash;
         foreach (RunInfo run in state.Runs.InOrder)
         {
             RunFormat.Write(_writer, run);
-            hash += RecordHash.Take(Identity.Run, _writer);
+            hash += RecordHash.Take(HashSeeds.Run, _writer);
         }
 
         return hash;
@@ -44,6 +44,6 @@ internal sealed class StateHash(EngineState state)
     private ulong Of(Queue queue)
     {
         QueueRecord.Of(queue).Write(_writer);
-        return RecordHash.Take(Identity.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
+        return RecordHash.Take(HashSeeds.Queue, _writer) + queue.Messages.Hash + queue.Ids.Hash + queue.Offsets.Hash;
     }
 }

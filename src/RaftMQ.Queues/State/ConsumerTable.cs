@@ -2,7 +2,7 @@ namespace RaftMQ.Queues.State;
 
 internal sealed class ConsumerTable(EngineMemory memory)
 {
-    private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, Identity.Of(Identity.Consumer, 0));
+    private readonly SortedPages<ulong, ConsumerRecord> _records = new(memory.Consumers, HashSeeds.Of(HashSeeds.Consumer, 0));
     private readonly Dictionary<ulong, Consumer> _byId = new(KeyedHash.ComparerOf<ulong>());
 
     /// <summary>Pairs of session id and consumer id. Ids begin with the run, so the consumers of a run are adjacent.</summary>

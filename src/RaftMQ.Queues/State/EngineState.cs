@@ -15,7 +15,7 @@ internal sealed class EngineState
     {
         Queues = new QueueTable(Memory);
         Consumers = new ConsumerTable(Memory);
-        RequestKeys = new KeyTable(Memory.RequestKeys, Identity.Of(Identity.RequestKeys, 0), Resource.IdempotencyKeys);
+        RequestKeys = new KeyTable(Memory.RequestKeys, HashSeeds.Of(HashSeeds.RequestKeys, 0), Resource.IdempotencyKeys);
         Topology = new Topology(Memory);
         Policies = new PolicyTable(VirtualHosts);
     }

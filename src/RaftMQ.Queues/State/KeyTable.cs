@@ -6,9 +6,9 @@ namespace RaftMQ.Queues.State;
 /// keys one by one.
 /// </summary>
 /// <param name="store">Allocates the pages, and counts the keys of all tables that share the store.</param>
-/// <param name="identity">The hash seed; see <see cref="Identity"/>.</param>
+/// <param name="seed">The hash seed; see <see cref="HashSeeds"/>.</param>
 /// <param name="resource">The resource that the keys count towards in their virtual hosts.</param>
-internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity, Resource resource)
+internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long seed, Resource resource)
 {
     private const int GenerationsPerWindow = 4;
 
@@ -29,7 +29,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
             ulong hash = _hashOfOwners;
             foreach (Generation generation in _generations)
             {
-                hash += generation.Records.Hash + RecordHash.Of(identity, (ulong)generation.ExpiresMs);
+                hash += generation.Records.Hash + RecordHash.Of(seed, (ulong)generation.ExpiresMs);
             }
 
             return hash;
@@ -103,7 +103,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
     /// <summary>Adds a generation. Also used to restore a snapshot.</summary>
     public Generation Begin(long expiresMs)
     {
-        var generation = new Generation(expiresMs, new SortedPages<ulong, KeyRecord>(store, identity));
+        var generation = new Generation(expiresMs, new SortedPages<ulong, KeyRecord>(store, seed));
         _generations.Add(generation);
         return generation;
     }
@@ -131,7 +131,7 @@ internal sealed class KeyTable(PageStore<ulong, KeyRecord> store, long identity,
         generation.Owners.Values.Aggregate(0UL, (sum, owner) => sum + HashOf(generation, owner));
 
     private ulong HashOf(Generation generation, (VirtualHostState Host, long Keys) owner) =>
-        RecordHash.Of(identity, (ulong)generation.ExpiresMs, owner.Host.Id, (ulong)owner.Keys);
+        RecordHash.Of(seed, (ulong)generation.ExpiresMs, owner.Host.Id, (ulong)owner.Keys);
 
     /// <summary>Keys of about the same age.</summary>
     /// <param name="ExpiresMs">The log time at which all keys of the generation have expired, in milliseconds.</param>

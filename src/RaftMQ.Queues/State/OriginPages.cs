@@ -10,7 +10,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     private const int HeadBytes = 12;
 
     // The pages contain references, which cannot be hashed as bytes. So this class keeps the hash itself.
-    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, identity: 0);
+    private readonly SortedPages<ulong, Reference> _pages = new(memory.Origins, seed: 0);
     private long _bytes;
     private long _encodedBytes;
 
@@ -71,7 +71,7 @@ internal sealed class OriginPages(EngineMemory memory, VirtualHostState host, ui
     }
 
     private ulong HashOf(ulong position, Origin origin) =>
-        RecordHash.Of(Identity.Of(Identity.Origin, queue), position, origin.Hash);
+        RecordHash.Of(HashSeeds.Of(HashSeeds.Origin, queue), position, origin.Hash);
 
     /// <summary>The origin of one message.</summary>
     /// <param name="Origin">The object that all messages of the group share.</param>

@@ -140,7 +140,7 @@ internal sealed class PolicyTable(VirtualHostTable hosts)
     private ulong HashOf(Policy policy)
     {
         policy.Write(_writer);
-        return RecordHash.Take(Identity.Policy, _writer);
+        return RecordHash.Take(HashSeeds.Policy, _writer);
     }
 
     private List<Policy> CandidatesOf(uint virtualHost, Utf8Text? exactName) =>

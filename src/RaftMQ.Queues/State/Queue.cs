@@ -87,7 +87,7 @@ internal sealed class Queue(
     public bool IsAbandoned { get; set; }
 
     /// <summary>
-    /// Whether the queue was deleted. The current request or <see cref="QueueTable.Remains"/> may still refer to it.
+    /// Whether the queue was deleted. The current request or <see cref="QueueTable.PendingCleanup"/> may still refer to it.
     /// </summary>
     public bool IsDeleted { get; set; }
 
@@ -109,7 +109,7 @@ internal sealed class Queue(
     /// <summary>The values under which the indexes of <see cref="QueueTable"/> currently list this queue; derived.</summary>
     public QueueIndexEntry Indexed { get; set; } = QueueIndexEntry.Nothing;
 
-    public KeyTable Ids { get; } = new(memory.MessageIds, Identity.Of(Identity.Ids, id), Resource.DeduplicationIds);
+    public KeyTable Ids { get; } = new(memory.MessageIds, HashSeeds.Of(HashSeeds.Ids, id), Resource.DeduplicationIds);
 
     /// <summary>The offsets of the named readers of a stream. They count towards the limits of the virtual host.</summary>
     public StoredOffsets Offsets

@@ -7,11 +7,11 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class QueueConsumers(EngineMemory memory, VirtualHostState host)
 {
-    private readonly SortedPages<Pair, Member> _all = new(memory.ConsumerOrders, identity: 0);
-    private readonly SortedPages<Pair, Member> _subscribed = new(memory.ConsumerOrders, identity: 0);
-    private readonly SortedPages<Pair, Member> _free = new(memory.ConsumerOrders, identity: 0);
-    private readonly SortedPages<Pair, Member> _idle = new(memory.ConsumerOrders, identity: 0);
-    private readonly SortedPages<Pair, Member> _ended = new(memory.ConsumerOrders, identity: 0);
+    private readonly SortedPages<Pair, Member> _all = new(memory.ConsumerOrders, seed: 0);
+    private readonly SortedPages<Pair, Member> _subscribed = new(memory.ConsumerOrders, seed: 0);
+    private readonly SortedPages<Pair, Member> _free = new(memory.ConsumerOrders, seed: 0);
+    private readonly SortedPages<Pair, Member> _idle = new(memory.ConsumerOrders, seed: 0);
+    private readonly SortedPages<Pair, Member> _ended = new(memory.ConsumerOrders, seed: 0);
     private int _busy;
 
     /// <summary>The number of consumers, including cancelled consumers that still hold messages.</summary>

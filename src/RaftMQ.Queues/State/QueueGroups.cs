@@ -8,8 +8,8 @@ internal sealed class QueueGroups(EngineMemory memory, VirtualHostState host, ui
 {
     private const int PriorityBits = 8;
 
-    private readonly SortedPages<ulong, GroupMember> _members = new(memory.GroupMembers, Identity.Of(Identity.Groups, queue));
-    private readonly SortedPages<ulong, ActiveCount> _activeCounts = new(memory.GroupCounts, identity: 0);
+    private readonly SortedPages<ulong, GroupMember> _members = new(memory.GroupMembers, HashSeeds.Of(HashSeeds.Groups, queue));
+    private readonly SortedPages<ulong, ActiveCount> _activeCounts = new(memory.GroupCounts, seed: 0);
 
     // Each pair is a group and the result of OrderOf for one of its messages.
     private readonly PairSet _blocked = new(memory.Indexes);

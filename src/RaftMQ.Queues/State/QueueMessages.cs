@@ -39,8 +39,8 @@ internal sealed class QueueMessages
     public QueueMessages(EngineMemory memory, VirtualHostState host, uint queue)
     {
         (_memory, _host, _queue) = (memory, host, queue);
-        _ready = new SortedPages<ulong, Message>(memory.Ready, Identity.Of(Identity.Ready, queue));
-        _held = new SortedPages<ulong, Hold>(memory.Held, Identity.Of(Identity.Held, queue));
+        _ready = new SortedPages<ulong, Message>(memory.Ready, HashSeeds.Of(HashSeeds.Ready, queue));
+        _held = new SortedPages<ulong, Hold>(memory.Held, HashSeeds.Of(HashSeeds.Held, queue));
         _deadlines = new PairSet(memory.Indexes);
         _byHolder = new PairSet(memory.Indexes);
         _origins = new OriginPages(memory, host, queue);

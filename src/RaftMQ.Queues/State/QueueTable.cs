@@ -9,7 +9,7 @@ internal sealed class QueueTable(EngineMemory memory)
     /// <summary>All queues in creation order, for snapshots. Deleted queues are removed lazily, many at a time.</summary>
     private readonly List<Queue> _inOrder = [];
 
-    private readonly SortedDictionary<uint, Queue> _remains = [];
+    private readonly SortedDictionary<uint, Queue> _pendingCleanup = [];
     private readonly PairSet _byHost = new(memory.Indexes);
     private readonly PairSet _byOwner = new(memory.Indexes);
     private readonly PairSet _due = new(memory.Indexes);
@@ -30,7 +30,7 @@ internal sealed class QueueTable(EngineMemory memory)
     public uint NextId { get; set; } = 1;
 
     public uint FreeId =>
-        Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _remains.ContainsKey(each));
+        Collections.FreeId(NextId, each => _byId.ContainsKey(each) || _pendingCleanup.ContainsKey(each));
 
     /// <summary>
     /// The log time of the earliest deadline in any queue, in milliseconds; 0 if a queue has unfinished work now.
@@ -46,23 +46,23 @@ internal sealed class QueueTable(EngineMemory memory)
     /// by one, which would take too long for one request. Until the cleanup is complete, these messages and bindings count
     /// towards the usage of their virtual host.
     /// </summary>
-    public IReadOnlyCollection<Queue> Remains => _remains.Values;
+    public IReadOnlyCollection<Queue> PendingCleanup => _pendingCleanup.Values;
 
-    public Queue? FirstRemains => _remains.Count == 0 ? null : _remains.Values.First();
+    public Queue? FirstPendingCleanup => _pendingCleanup.Count == 0 ? null : _pendingCleanup.Values.First();
 
-    public Queue? FindRemains(uint id) => _remains.GetValueOrDefault(id);
+    public Queue? FindRemains(uint id) => _pendingCleanup.GetValueOrDefault(id);
 
     public Queue? FirstOf(VirtualHostState host) =>
         _byHost.TryGetWithin(host.Id, 0, out Pair pair) ? _byId[(uint)pair.Second] : null;
 
-    /// <summary>Adds a queue. A queue that a snapshot marks as deleted goes to the <see cref="Remains"/>.</summary>
+    /// <summary>Adds a queue. A queue that a snapshot marks as deleted goes to the <see cref="PendingCleanup"/>.</summary>
     public void Add(Queue queue)
     {
         _changed.Add(queue);
         CountMemory(queue, 1);
         if (queue.IsDeleted)
         {
-            _remains.Add(queue.Id, queue);
+            _pendingCleanup.Add(queue.Id, queue);
             return;
         }
 
@@ -77,7 +77,7 @@ internal sealed class QueueTable(EngineMemory memory)
         }
     }
 
-    /// <summary>Removes a deleted queue. If it still has messages or bindings, it goes to the <see cref="Remains"/>.</summary>
+    /// <summary>A deleted queue that still has messages or bindings goes to <see cref="PendingCleanup"/>.</summary>
     public void Remove(Queue queue)
     {
         Reindex(queue, QueueIndexEntry.Nothing);
@@ -95,23 +95,23 @@ internal sealed class QueueTable(EngineMemory memory)
             _inOrder.RemoveAll(each => each.IsDeleted);
         }
 
-        UpdateRemains(queue);
+        UpdatePendingCleanup(queue);
     }
 
     /// <summary>
-    /// Keeps a deleted queue in <see cref="Remains"/> while it has messages or bindings, and forgets the queue otherwise. Call
-    /// this method after each change of a deleted queue.
+    /// Keeps a deleted queue in <see cref="PendingCleanup"/> while it has messages or bindings, and forgets the queue otherwise.
+    /// Call this method after each change of a deleted queue.
     /// </summary>
-    public void UpdateRemains(Queue queue)
+    public void UpdatePendingCleanup(Queue queue)
     {
         if (queue.Messages.Count > 0 || queue.Bindings.Count > 0)
         {
-            _remains[queue.Id] = queue;
+            _pendingCleanup[queue.Id] = queue;
             MarkChanged(queue);
             return;
         }
 
-        _remains.Remove(queue.Id);
+        _pendingCleanup.Remove(queue.Id);
         _changed.Remove(queue);
         _hash -= queue.Hash;
         CountMemory(queue, -1);

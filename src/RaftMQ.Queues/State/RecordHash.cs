@@ -3,17 +3,17 @@ namespace RaftMQ.Queues.State;
 /// <summary>The hash of a record that is not in a collection.</summary>
 internal static class RecordHash
 {
-    /// <param name="identity">The hash seed; see <see cref="Identity"/>.</param>
-    public static ulong Of(long identity, params ReadOnlySpan<ulong> fields) =>
-        XxHash3.HashToUInt64(MemoryMarshal.AsBytes(fields), identity);
+    /// <param name="seed">The hash seed; see <see cref="HashSeeds"/>.</param>
+    public static ulong Of(long seed, params ReadOnlySpan<ulong> fields) =>
+        XxHash3.HashToUInt64(MemoryMarshal.AsBytes(fields), seed);
 
-    public static ulong OfBytes(long identity, ReadOnlySpan<byte> bytes) => XxHash3.HashToUInt64(bytes, identity);
+    public static ulong OfBytes(long seed, ReadOnlySpan<byte> bytes) => XxHash3.HashToUInt64(bytes, seed);
 
     /// <summary>Hashes the record that a writer contains, and clears the writer.</summary>
-    /// <param name="kind">The kind of the record; see <see cref="Identity"/>.</param>
+    /// <param name="kind">The kind of the record; see <see cref="HashSeeds"/>.</param>
     public static ulong Take(int kind, PayloadWriter writer)
     {
-        ulong hash = OfBytes(Identity.Of(kind, 0), writer.Written.Span);
+        ulong hash = OfBytes(HashSeeds.Of(kind, 0), writer.Written.Span);
         writer.Clear();
         return hash;
     }

@@ -6,7 +6,7 @@ namespace RaftMQ.Queues.State;
 /// </summary>
 internal sealed class SharedBodies(PageStore<Pair, SharedBodies.Copies> store)
 {
-    private readonly SortedPages<Pair, Copies> _copies = new(store, identity: 0);
+    private readonly SortedPages<Pair, Copies> _copies = new(store, seed: 0);
 
     /// <summary>Counts a message that enters a queue (1) or leaves it (−1).</summary>
     /// <returns>Whether the message is the first with this body, or was the last.</returns>

@@ -23,6 +23,6 @@ internal sealed record StoredOffsets(ImmutableSortedDictionary<Utf8Text, long> B
             changed, Hash - HashOf(Find(name)) + HashOf(offset), MemoryBytes + ((changed.Count - ByName.Count) * BytesOf(name)));
 
         ulong HashOf(long? stored) => stored is null ? 0
-            : RecordHash.Of(Identity.Of(Identity.Offset, queue), (ulong)stored, RecordHash.OfBytes(0, name.Bytes.Span));
+            : RecordHash.Of(HashSeeds.Of(HashSeeds.Offset, queue), (ulong)stored, RecordHash.OfBytes(0, name.Bytes.Span));
     }
 }

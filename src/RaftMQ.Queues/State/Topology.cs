@@ -296,9 +296,9 @@ internal sealed class Topology(EngineMemory memory)
         var writer = new PayloadWriter();
         exchange.Write(writer, exchange.IsDeleted, exchange.Policy);
         bytes = writer.Count;
-        return RecordHash.OfBytes(Identity.Of(Identity.Exchange, 0), writer.Written.Span);
+        return RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Exchange, 0), writer.Written.Span);
     }
 
     private static ulong HashOf(Binding binding) =>
-        RecordHash.OfBytes(Identity.Of(Identity.Binding, binding.Id), binding.Identity.Bytes.Span);
+        RecordHash.OfBytes(HashSeeds.Of(HashSeeds.Binding, binding.Id), binding.Identity.Bytes.Span);
 }

@@ -103,7 +103,7 @@ internal sealed class VirtualHostTable
     private ulong HashOf(VirtualHostState host)
     {
         TopologyRecord.Write(_writer, host.Info, host.ServedLast);
-        return RecordHash.Take(Identity.VirtualHost, _writer);
+        return RecordHash.Take(HashSeeds.VirtualHost, _writer);
     }
 
     private static int TextBytesOf(VirtualHostInfo host) =>

@@ -40,13 +40,13 @@ public sealed record Accounts
     /// <summary>All tokens, in the order of their ids. Expired tokens may be included.</summary>
     public IEnumerable<Token> Tokens => TokenSet.InOrder;
 
-    internal RecordSet<User> UserSet { get; init; } = new(Identity.User);
+    internal RecordSet<User> UserSet { get; init; } = new(HashSeeds.User);
 
-    internal RecordSet<Permission> PermissionSet { get; init; } = new(Identity.Permission);
+    internal RecordSet<Permission> PermissionSet { get; init; } = new(HashSeeds.Permission);
 
-    internal RecordSet<TopicPermission> TopicSet { get; private init; } = new(Identity.TopicPermission);
+    internal RecordSet<TopicPermission> TopicSet { get; private init; } = new(HashSeeds.TopicPermission);
 
-    internal RecordSet<Token> TokenSet { get; init; } = new(Identity.Token);
+    internal RecordSet<Token> TokenSet { get; init; } = new(HashSeeds.Token);
 
     internal ulong Hash => UserSet.Hash + PermissionSet.Hash + TopicSet.Hash + TokenSet.Hash
         + (ulong)(4 * Version) + (HasHadGuest ? 2u : 0) + (HasHadFirstAdmin ? 1u : 0);

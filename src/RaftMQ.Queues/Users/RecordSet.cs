@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues.Users;
 
 /// <summary>An immutable set of records, sorted by key, with their total hash and size.</summary>
-/// <param name="Kind">The kind of the records; see <see cref="Identity"/>.</param>
+/// <param name="Kind">The kind of the records; see <see cref="HashSeeds"/>.</param>
 internal sealed record RecordSet<T>(int Kind)
     where T : class, IAccountRecord
 {
@@ -45,6 +45,6 @@ internal sealed record RecordSet<T>(int Kind)
     {
         var writer = new PayloadWriter();
         record.Write(writer);
-        return (RecordHash.OfBytes(Identity.Of(Kind, 0), writer.Written.Span), writer.Count);
+        return (RecordHash.OfBytes(HashSeeds.Of(Kind, 0), writer.Written.Span), writer.Count);
     }
 }

@@ -95,7 +95,7 @@ internal sealed class Applier(ReplicaContext context, SnapshotScheduler snapshot
         Invariant.Require(context.Core.Log.TermAt(entry.Index) == entry.Term, "what is applied is what is committed");
         if (entry.Time != stored.Time)
         {
-            context.WrongMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
+            context.InvalidMessages.OnApplied(entry.Index, "its time is earlier than that of an entry before it");
         }
 
         context.Applied = entry.Position;

@@ -153,7 +153,7 @@ internal sealed class BatchSender
 
         // The unknown batch has used up a sequence number. The requests that this node sent under that number get no results, and
         // time out.
-        _context.WrongMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
+        _context.InvalidMessages.OnApplied(entry.Index, "it contains a batch of this node that this node has not sent");
         _window.TakeUpTo(_context.Machine.FindRun(results.Run)!.Value.LastBatch);
         return [];
     }

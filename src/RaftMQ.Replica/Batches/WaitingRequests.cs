@@ -106,7 +106,7 @@ internal sealed class WaitingRequests<TRequest>
         bool isPartial = part.Request.AppliedCount + part.Count < part.Request.ListCount;
         if (isPartial || tenant.WorkInFlight >= WindowWork)
         {
-            tenant.SlowRest.Begin(nowMs);
+            tenant.SlowCooldown.Begin(nowMs);
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed class WaitingRequests<TRequest>
             // Pause the whole virtual host. Otherwise each of many new connections could send one expensive request.
             if (ofTenant.Where(part => part.ExpectedWork == 0).Sum(part => part.ExtraWork) > SurprisingWork)
             {
-                tenant.WholeRest.Begin(sentMs);
+                tenant.HostCooldown.Begin(sentMs);
             }
         }
     }
@@ -161,10 +161,10 @@ internal sealed class WaitingRequests<TRequest>
     {
         foreach (Tenant tenant in _tenants.Values)
         {
-            tenant.WholeRest.OnTick(nowMs, tickMs);
+            tenant.HostCooldown.OnTick(nowMs, tickMs);
             if (tenant.WorkInFlight == 0)
             {
-                tenant.SlowRest.OnTick(nowMs, tickMs);
+                tenant.SlowCooldown.OnTick(nowMs, tickMs);
             }
 
             if (tenant.HasWaiting)
@@ -251,23 +251,23 @@ internal sealed class WaitingRequests<TRequest>
         /// <summary>The expected extra work of the requests that slow clients have in flight.</summary>
         public long WorkInFlight { get; set; }
 
-        public Rest SlowRest { get; } = new();
+        public Cooldown SlowCooldown { get; } = new();
 
-        public Rest WholeRest { get; } = new();
+        public Cooldown HostCooldown { get; } = new();
 
         /// <summary>When a request of a slow client was executed last, in monotonic milliseconds.</summary>
         public long ProgressMs { get; private set; } = long.MinValue;
 
         public bool HasWaiting => Ordinary.Count > 0 || _slowTurns.Count > 0;
 
-        public bool IsUnused => !HasTurn && !HasWaiting && _slow.Count == 0 && WorkInFlight == 0 && !WholeRest.IsOn;
+        public bool IsUnused => !HasTurn && !HasWaiting && _slow.Count == 0 && WorkInFlight == 0 && !HostCooldown.IsActive;
 
         public static object KeyOf(TRequest request) => request.Client.Connection ?? NoConnection;
 
         public bool TryPeek([NotNullWhen(true)] out TRequest? request, out long extraWork)
         {
             (request, extraWork) = (default, 0);
-            if (WholeRest.IsOn)
+            if (HostCooldown.IsActive)
             {
                 return false;
             }
@@ -283,7 +283,7 @@ internal sealed class WaitingRequests<TRequest>
                 client.Waiting.AddLast(Ordinary.Dequeue());
             }
 
-            if (SlowRest.IsOn || !_slowTurns.TryPeek(out SlowClient? next))
+            if (SlowCooldown.IsActive || !_slowTurns.TryPeek(out SlowClient? next))
             {
                 return false;
             }
@@ -341,7 +341,7 @@ internal sealed class WaitingRequests<TRequest>
             }
 
             // Keep the estimate above 0 while a part of a request list may be in flight, so that the client stays slow.
-            long least = Math.Max(client.ExtraWork / 2, SlowRest.IsOn && WorkInFlight > 0 ? 1 : 0);
+            long least = Math.Max(client.ExtraWork / 2, SlowCooldown.IsActive && WorkInFlight > 0 ? 1 : 0);
             (client.ExtraWork, client.ExecutedMs, ProgressMs) = (Math.Max(extraWork, least), nowMs, nowMs);
             if (client.ExtraWork == 0)
             {

@@ -20,7 +20,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
     /// <summary>A snapshot that waits to be written, because its last entry is not durable in this node's log yet.</summary>
     private SnapshotSave? _early;
-    private int _scrubRests;
+    private int _scrubPause;
     private long _ticksWithoutWrite;
     private DiskSpaceInput? _reportedSpace;
     private LogIndex _reportedRelease;
@@ -42,7 +42,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     public int ScrubStepBytes { get; init; } = 192 * 1024;
 
     /// <summary>How many ticks to wait after everything was checked. Default 72,000: with ticks of 50 ms, an hour.</summary>
-    public int ScrubRestTicks { get; init; } = 72_000;
+    public int ScrubPauseTicks { get; init; } = 72_000;
 
     /// <summary>How many bytes of a snapshot one checksum covers. Default 64 KiB. Smaller only in tests.</summary>
     public int SnapshotChunkBytes { get; init; } = 64 * 1024;
@@ -204,13 +204,13 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
     private void CheckForDamage()
     {
-        if (_scrubRests > 0)
+        if (_scrubPause > 0)
         {
-            _scrubRests--;
+            _scrubPause--;
         }
         else if (_scrub.Step(ScrubStepBytes))
         {
-            _scrubRests = ScrubRestTicks;
+            _scrubPause = ScrubPauseTicks;
         }
     }
 
@@ -353,7 +353,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
         // Nothing has read the kept files, so check them for damage soon.
         _scrub.Restart();
-        _scrubRests = 0;
+        _scrubPause = 0;
         if (isSaving)
         {
             results.Add(new SnapshotSavedInput(0));

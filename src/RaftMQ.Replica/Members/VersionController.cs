@@ -7,20 +7,20 @@ namespace RaftMQ.Replica.Members;
 internal sealed class VersionController(ReplicaContext context, PeerDirectory peers, SnapshotScheduler snapshots)
 {
     /// <summary>The maximum number of unknown nodes whose versions are remembered.</summary>
-    private const int MaxStrangers = 2 * Membership.MaxMembers;
+    private const int MaxUnknownNodes = 2 * Membership.MaxMembers;
 
     /// <summary>For how long the versions of an unknown node are remembered.</summary>
-    private const int StrangerMs = 30_000;
+    private const int UnknownNodeMs = 30_000;
 
     /// <summary>The shortest time between two reports of a refused version.</summary>
     private const int BetweenRefusalReportsMs = 60_000;
 
-    private readonly NodeMap<Stranger> _strangers = new();
+    private readonly NodeMap<UnknownNode> _unknownNodes = new();
     private int _reported;
     private long? _refusalReportedMs;
 
     /// <summary>A node that is not a member and has tried to connect.</summary>
-    private readonly record struct Stranger(NodeId Node, ClusterVersions Understands, long UntilMs);
+    private readonly record struct UnknownNode(NodeId Node, ClusterVersions Understands, long UntilMs);
 
     /// <summary>
     /// The cluster version after the last applied entry; 0 before the first entry. New entries are applied by the rules of this
@@ -56,17 +56,17 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
     /// Remembers the supported versions of an unknown node that has tried to connect. With these versions, a request to add an
     /// incompatible node is refused at once. Otherwise the problem would show only later, in the handshake.
     /// </summary>
-    public void OnStranger(StrangerInput stranger)
+    public void OnUnknownNode(UnknownNodeInput unknown)
     {
-        if (_strangers.Count >= MaxStrangers
-            && _strangers.FirstOrDefault(known => known.UntilMs <= context.NowMs) is { UntilMs: > 0 } silent)
+        if (_unknownNodes.Count >= MaxUnknownNodes
+            && _unknownNodes.FirstOrDefault(known => known.UntilMs <= context.NowMs) is { UntilMs: > 0 } silent)
         {
-            _strangers.Remove(silent.Node);
+            _unknownNodes.Remove(silent.Node);
         }
 
-        if (_strangers.Contains(stranger.Node) || _strangers.Count < MaxStrangers)
+        if (_unknownNodes.Contains(unknown.Node) || _unknownNodes.Count < MaxUnknownNodes)
         {
-            _strangers[stranger.Node] = new Stranger(stranger.Node, stranger.Understands, context.NowMs + StrangerMs);
+            _unknownNodes[unknown.Node] = new UnknownNode(unknown.Node, unknown.Understands, context.NowMs + UnknownNodeMs);
         }
     }
 
@@ -83,9 +83,9 @@ internal sealed class VersionController(ReplicaContext context, PeerDirectory pe
             _ => null,
         };
         return newcomer is { } node && context.Core.Membership!.Find(node) is null
-            && _strangers.TryGetValue(node, out Stranger stranger)
-            && stranger.UntilMs > context.NowMs && !stranger.Understands.Include(InForce)
-            ? new VersionNotSupported(node, stranger.Understands, InForce)
+            && _unknownNodes.TryGetValue(node, out UnknownNode unknown)
+            && unknown.UntilMs > context.NowMs && !unknown.Understands.Include(InForce)
+            ? new VersionNotSupported(node, unknown.Understands, InForce)
             : null;
     }
 

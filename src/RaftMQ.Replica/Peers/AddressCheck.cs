@@ -16,11 +16,11 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
     private const int LinkTimeoutMs = 2_000;
 
     private readonly long _startedMs = context.NowMs;
-    private readonly NodeMap<Caller> _callers = new();
+    private readonly NodeMap<UnlinkedMember> _unlinked = new();
     private bool _isOwnAddressChecked;
 
     /// <summary>A member that has sent a handshake, but to which no link has come up yet.</summary>
-    private readonly record struct Caller(NodeId Node, string Address, long SinceMs, bool IsReported);
+    private readonly record struct UnlinkedMember(NodeId Node, string Address, long SinceMs, bool IsReported);
 
     /// <summary>Whether the configuration file must still be compared with the members.</summary>
     public bool MustCheckFile { get; set; }
@@ -35,14 +35,14 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
             return;
         }
 
-        bool isKnown = _callers.TryGetValue(node, out Caller known);
-        if (isKnown ? known.Address != address : _callers.Count < Membership.MaxMembers)
+        bool isKnown = _unlinked.TryGetValue(node, out UnlinkedMember known);
+        if (isKnown ? known.Address != address : _unlinked.Count < Membership.MaxMembers)
         {
-            _callers[node] = new Caller(node, address, context.NowMs, IsReported: false);
+            _unlinked[node] = new UnlinkedMember(node, address, context.NowMs, IsReported: false);
         }
     }
 
-    public void OnLinkUp(NodeId node) => _callers.Remove(node);
+    public void OnLinkUp(NodeId node) => _unlinked.Remove(node);
 
     public void OnTick()
     {
@@ -99,14 +99,15 @@ internal sealed class AddressCheck(ReplicaContext context, PeerDirectory peers)
 
     private void ReportUnreachableCaller()
     {
-        foreach (Caller caller in _callers)
+        foreach (UnlinkedMember unlinked in _unlinked)
         {
-            bool isUnreachable = !caller.IsReported && !peers.IsLinked(caller.Node)
-                && context.NowMs - caller.SinceMs >= LinkTimeoutMs;
-            if (isUnreachable && context.Core.Membership!.Find(caller.Node) is { } member && member.PeerAddress != caller.Address)
+            bool isUnreachable = !unlinked.IsReported && !peers.IsLinked(unlinked.Node)
+                && context.NowMs - unlinked.SinceMs >= LinkTimeoutMs;
+            if (isUnreachable && context.Core.Membership!.Find(unlinked.Node) is { } member
+                && member.PeerAddress != unlinked.Address)
             {
-                _callers[caller.Node] = caller with { IsReported = true };
-                context.Ports.Report(new MemberAddressWrong(caller.Node, caller.Address, member.PeerAddress));
+                _unlinked[unlinked.Node] = unlinked with { IsReported = true };
+                context.Ports.Report(new MemberAddressWrong(unlinked.Node, unlinked.Address, member.PeerAddress));
                 return;
             }
         }

@@ -30,7 +30,7 @@ internal sealed class PeerMessageRouter(
                 OnRaftMessage(raft.Message, input.AreBatchesReadable);
                 break;
             case BatchMessage batch:
-                context.WrongMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
+                context.InvalidMessages.OnDropped(message.From.Node, intake.Receive(batch, input.AreBatchesReadable));
                 break;
             case StatusReport report:
                 reports.OnReport(report);
@@ -56,7 +56,7 @@ internal sealed class PeerMessageRouter(
         }
 
         bool wasOlderCopy = context.Core.OlderCopy is not null;
-        context.WrongMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
+        context.InvalidMessages.OnDropped(message.From.Node, wrong ?? context.Core.Receive(message));
         if (!wasOlderCopy && context.Core.OlderCopy is { } evidence)
         {
             onOlderCopy(evidence);
@@ -74,7 +74,7 @@ internal sealed class PeerMessageRouter(
         ClusterVersions understands = context.Options.Understands;
         if ((MessageRules.Broken(message.Entry, understands) ?? EntryRules.Broken([message.Entry], understands)) is { } rule)
         {
-            context.WrongMessages.OnDropped(message.From.Node, rule);
+            context.InvalidMessages.OnDropped(message.From.Node, rule);
         }
         else if (!version.Refuses(message.From.Node, message.Entry))
         {

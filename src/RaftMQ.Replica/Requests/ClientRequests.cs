@@ -46,7 +46,7 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>Lets a reader wait at the end of a stream.</summary>
-    public void Start(PendingAppend poll) => _streamPolls.Start(poll);
+    public void Start(PendingStreamPoll poll) => _streamPolls.Start(poll);
 
     /// <summary>Ends a request whose client has disconnected.</summary>
     public void Cancel(PendingRequest request)
@@ -75,7 +75,7 @@ internal sealed class ClientRequests(
             {
                 Expire(operation);
             }
-            else if (due is PendingAppend poll)
+            else if (due is PendingStreamPoll poll)
             {
                 _streamPolls.End(poll, RequestOutcome.Replied);
             }
@@ -252,7 +252,7 @@ internal sealed class ClientRequests(
         {
             Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
         }
-        else if (request is PendingAppend poll)
+        else if (request is PendingStreamPoll poll)
         {
             _streamPolls.End(poll, ifNotDone);
         }

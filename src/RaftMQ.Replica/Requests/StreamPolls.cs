@@ -5,11 +5,11 @@ namespace RaftMQ.Replica.Requests;
 /// </summary>
 internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
 {
-    private readonly Dictionary<uint, LinkedList<PendingAppend>> _byStream = new(KeyedHash.ComparerOf<uint>());
+    private readonly Dictionary<uint, LinkedList<PendingStreamPoll>> _byStream = new(KeyedHash.ComparerOf<uint>());
 
     public bool Any => _byStream.Count > 0;
 
-    public void Start(PendingAppend poll)
+    public void Start(PendingStreamPoll poll)
     {
         if (context.Refusal is not null || HasChanged(poll))
         {
@@ -17,9 +17,9 @@ internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
             return;
         }
 
-        if (!_byStream.TryGetValue(poll.Stream, out LinkedList<PendingAppend>? polls))
+        if (!_byStream.TryGetValue(poll.Stream, out LinkedList<PendingStreamPoll>? polls))
         {
-            _byStream.Add(poll.Stream, polls = new LinkedList<PendingAppend>());
+            _byStream.Add(poll.Stream, polls = new LinkedList<PendingStreamPoll>());
         }
 
         poll.Place = polls.AddLast(poll);
@@ -37,14 +37,14 @@ internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
 
     public void EndAll(RequestOutcome outcome)
     {
-        PendingAppend[] all = Any ? [.. _byStream.OrderBy(stream => stream.Key).SelectMany(stream => stream.Value)] : [];
-        foreach (PendingAppend poll in all)
+        PendingStreamPoll[] all = Any ? [.. _byStream.OrderBy(stream => stream.Key).SelectMany(stream => stream.Value)] : [];
+        foreach (PendingStreamPoll poll in all)
         {
             End(poll, outcome);
         }
     }
 
-    public void End(PendingAppend poll, RequestOutcome outcome)
+    public void End(PendingStreamPoll poll, RequestOutcome outcome)
     {
         if (poll.Place is { List: { } polls } place)
         {
@@ -61,7 +61,7 @@ internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
     }
 
     /// <summary>Also true if the stream cannot be read. The next read of the client then fails with the same error.</summary>
-    private bool HasChanged(PendingAppend poll) =>
+    private bool HasChanged(PendingStreamPoll poll) =>
         !context.TryRead(poll.Stream, static (queues, stream) => queues.FindStream(stream)?.NextOffset, out long? next)
         || next != poll.NextOffset;
 }
@@ -74,7 +74,7 @@ internal sealed class StreamPolls(ReplicaContext context, Deadlines deadlines)
 /// <param name="nextOffset">
 /// The end of the stream at the reader's last read. If it has moved since, the request ends at once, so no wake-up is lost.
 /// </param>
-public sealed class PendingAppend(uint stream, long nextOffset, int waitMs) : PendingRequest<RequestOutcome>
+public sealed class PendingStreamPoll(uint stream, long nextOffset, int waitMs) : PendingRequest<RequestOutcome>
 {
     private RequestOutcome? _outcome;
 
@@ -90,7 +90,7 @@ public sealed class PendingAppend(uint stream, long nextOffset, int waitMs) : Pe
 
     internal int WaitMs => waitMs;
 
-    internal LinkedListNode<PendingAppend>? Place { get; set; }
+    internal LinkedListNode<PendingStreamPoll>? Place { get; set; }
 
     /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default)

@@ -112,7 +112,7 @@ internal sealed class Acceptor(LinkContext context)
         RefusalReason refusal = HandshakeRules.ValidateHello(self, context.Versions, link is not null, hello);
         if (refusal == RefusalReason.NotAMember && !hello.Identity.Cluster.IsSet)
         {
-            context.Events.OnStranger(hello.Identity.Server.Node, hello.Versions.Understands);
+            context.Events.OnUnknownNode(hello.Identity.Server.Node, hello.Versions.Understands);
         }
 
         if (refusal == RefusalReason.None)

@@ -178,8 +178,8 @@ public sealed class SortedPagesTests
     public void Items_count_until_their_collection_is_cleared()
     {
         var store = new PageStore<ulong, Value>(new CaptureVersions(), maxFreeItems: 0);
-        var pages = new SortedPages<ulong, Value>(store, identity: 7);
-        var other = new SortedPages<ulong, Value>(store, identity: 8);
+        var pages = new SortedPages<ulong, Value>(store, seed: 7);
+        var other = new SortedPages<ulong, Value>(store, seed: 8);
         other.Add(1, new Value(5));
         var random = new Random(1);
         for (int i = 0; i < 20_000; i++)
@@ -239,7 +239,7 @@ public sealed class SortedPagesTests
     private static SortedPages<ulong, Value> NewPages(out CaptureVersions versions)
     {
         versions = new CaptureVersions();
-        return new SortedPages<ulong, Value>(new PageStore<ulong, Value>(versions, 100_000), identity: 7);
+        return new SortedPages<ulong, Value>(new PageStore<ulong, Value>(versions, 100_000), seed: 7);
     }
 
     private static bool Contains(SortedPages<ulong, Value> pages, int key) => pages.TryGet((ulong)key, out _);

@@ -218,7 +218,7 @@ public sealed class LostBatchTests
 
         cluster.Settle();
         leader.Replica.Core.Log.Last.Index.ShouldBe(last);
-        leader.Replica.WrongMessages.ShouldBe(wrong.Length);
+        leader.Replica.InvalidMessages.ShouldBe(wrong.Length);
         leader.Reports.OfType<InvalidMessageDropped>().ShouldHaveSingleItem().From.ShouldBe(follower.Node);
     }
 

@@ -257,7 +257,7 @@ public sealed class RepairTests
         var files = new SimulatedDisk(1);
         ulong id = 0;
         ReplicaFolder folder = ReplicaFolder.Open(files, new NodeId(1), TestNode.WalOptions, () => ++id, null);
-        var disk = new DiskWorkers(files, folder, scrubRestTicks: 3);
+        var disk = new DiskWorkers(files, folder, scrubPauseTicks: 3);
         var told = new List<ReplicaInput>();
         var write = new WalWrite(new HardState(new Term(1), null), null, [.. Enumerable.Range(1, 10).Select(EntryAt)]);
         disk.Do([new LogWrite(1, write, null)], told);

@@ -118,7 +118,7 @@ public sealed class ClusterVersionTests
         cluster.StartAndElect();
         cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
         TestNode leader = cluster.Leader!;
-        leader.Handle(new StrangerInput(new NodeId(4), Older));
+        leader.Handle(new UnknownNodeInput(new NodeId(4), Older));
 
         PendingChange asked = leader.Change(new MemberAddition(TestCluster.MemberOf(4)));
         PendingChange replaced = leader.Change(
@@ -129,7 +129,7 @@ public sealed class ClusterVersionTests
         asked.Reason.ShouldBe(new VersionNotSupported(new NodeId(4), Older, Version: 2));
         replaced.Result.Outcome.ShouldBe(ChangeOutcome.Refused);
 
-        leader.Handle(new StrangerInput(new NodeId(4), Newer));
+        leader.Handle(new UnknownNodeInput(new NodeId(4), Newer));
         asked = leader.Change(new MemberAddition(TestCluster.MemberOf(4)));
         cluster.Until(() => asked.HasEnded);
         asked.Result.Outcome.ShouldBe(ChangeOutcome.Done);
@@ -141,7 +141,7 @@ public sealed class ClusterVersionTests
         TestCluster cluster = WithNewer(seed: 12, nodes: 3, [1, 2, 3]);
         cluster.StartAndElect();
         cluster.Until(() => cluster.Running.All(node => node.Replica.ClusterVersion == 2));
-        cluster.Leader!.Handle(new StrangerInput(new NodeId(4), Older));
+        cluster.Leader!.Handle(new UnknownNodeInput(new NodeId(4), Older));
 
         cluster.Pass(3_100);
 
@@ -250,11 +250,11 @@ public sealed class ClusterVersionTests
         LogPosition last = core.Log.Last;
 
         Receive(follower, deposed, BootstrapEntry.Position.Term, BootstrapEntry.Position, raised);
-        follower.Replica.WrongMessages.ShouldBe(0, "the deposed leader only does not know yet");
+        follower.Replica.InvalidMessages.ShouldBe(0, "the deposed leader only does not know yet");
         Receive(follower, deposed, core.CurrentTerm, last, raised);
         Receive(follower, leader, core.CurrentTerm, last with { Term = core.CurrentTerm.Next }, raised);
 
-        follower.Replica.WrongMessages.ShouldBe(2);
+        follower.Replica.InvalidMessages.ShouldBe(2);
         cluster.Pass();
         follower.Replica.IsCaughtUp.ShouldBeTrue();
         follower.Replica.VersionInForce.ShouldBe(1);

@@ -50,7 +50,7 @@ public sealed class VersionControllerTests
     {
         _version.OnTick();
         _node.Commit();
-        _version.OnStranger(new StrangerInput(new NodeId(2), new ClusterVersions(1, 2)));
+        _version.OnUnknownNode(new UnknownNodeInput(new NodeId(2), new ClusterVersions(1, 2)));
 
         _version.Validate(Addition).ShouldBe(new VersionNotSupported(new NodeId(2), new ClusterVersions(1, 2), Version: 3));
         _node.Pass(30_000);

@@ -24,7 +24,7 @@ public sealed class StreamPollsTests
     [Fact]
     public void A_message_wakes_all_readers_on_all_nodes_without_a_heartbeat()
     {
-        PendingAppend[] polls = [Wait(1), Wait(2), Wait(2), Wait(3)];
+        PendingStreamPoll[] polls = [Wait(1), Wait(2), Wait(2), Wait(3)];
         _cluster.Do(1, QueueRequest.Of(new StoreOffset(QueueName.Of("s"), Utf8Text.Of("r"), 1)));
         _cluster.Pass(10);
         polls.ShouldAllBe(poll => !poll.HasEnded);
@@ -42,7 +42,7 @@ public sealed class StreamPollsTests
     public void A_wait_ends_with_its_time_with_its_client_and_when_the_node_is_cut_off()
     {
         TestNode node = _cluster.Follower;
-        PendingAppend[] polls = [Wait(node.Id, waitMs: 100), Wait(node.Id), Wait(node.Id)];
+        PendingStreamPoll[] polls = [Wait(node.Id, waitMs: 100), Wait(node.Id), Wait(node.Id)];
 
         node.Handle(new RequestGoneInput(polls[1]));
         _cluster.Isolate(node.Id);
@@ -69,9 +69,9 @@ public sealed class StreamPollsTests
         _cluster.Until(() => Array.TrueForAll(reads, read => read.HasEnded && read.Result.Value is [_]));
     }
 
-    private PendingAppend Wait(uint node, long nextOffset = 1, int waitMs = int.MaxValue)
+    private PendingStreamPoll Wait(uint node, long nextOffset = 1, int waitMs = int.MaxValue)
     {
-        var poll = new PendingAppend(_stream, nextOffset, waitMs);
+        var poll = new PendingStreamPoll(_stream, nextOffset, waitMs);
         _cluster[node].Handle(new RequestInput(poll));
         return poll;
     }

@@ -91,7 +91,7 @@ public sealed class ChangedFrameTests
 
         public void OnPeerMet(ServerIdentity peer, string? address) => Met++;
 
-        public void OnStranger(NodeId node, ClusterVersions understands) => Met++;
+        public void OnUnknownNode(NodeId node, ClusterVersions understands) => Met++;
 
         public void OnLinkUp(ServerId server, ClusterVersions understands) => Assert.Fail("no link has dialled");
 

@@ -88,7 +88,7 @@ internal sealed class RecordedEvents : IPeerEvents
 
     public void OnPeerMet(ServerIdentity peer, string? address) => Add(new Reported(peer, address));
 
-    public void OnStranger(NodeId node, ClusterVersions understands) => Add(new UnknownNode(node, understands));
+    public void OnUnknownNode(NodeId node, ClusterVersions understands) => Add(new UnknownNode(node, understands));
 
     public void OnLinkUp(ServerId server, ClusterVersions understands) => Add(new Up(server, understands));
 

@@ -32,7 +32,7 @@ internal sealed class SimulatedDiskThreads : IDisposable
             SnapshotChunkBytes = cluster.Plan.Settings.SnapshotChunkBytes,
             SnapshotStepBytes = cluster.Plan.Settings.SnapshotStepBytes,
             ScrubStepBytes = cluster.Plan.Settings.ScrubStepBytes,
-            ScrubRestTicks = cluster.Plan.Settings.ScrubRestTicks,
+            ScrubPauseTicks = cluster.Plan.Settings.ScrubPauseTicks,
             LogBytesPerStep = cluster.Plan.Settings.LogBytesPerStep,
             IdleTicks = cluster.Plan.Settings.IdleTicks,
         };

@@ -22,7 +22,7 @@ internal sealed class StreamReaders(SimulatedCluster cluster, QueueName stream, 
         if (random.Percent(30) && node.Replica?.Machine.FindStream(stream) is { } view)
         {
             long offset = random.Between(view.FirstOffset, view.NextOffset);
-            PendingRequest request = offset == view.NextOffset ? new PendingAppend(view.Id, offset, waitMs: 500)
+            PendingRequest request = offset == view.NextOffset ? new PendingStreamPoll(view.Id, offset, waitMs: 500)
                 : new PendingMessages(state => state.FindStream(stream)?.Read(offset, 10, 4_096) ?? [], isLocal: true);
             request.Owner = this;
             node.Process!.Post(new RequestInput(request));

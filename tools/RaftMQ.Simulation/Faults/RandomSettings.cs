@@ -72,7 +72,7 @@ internal sealed class RandomSettings
             SnapshotLogBytes = takesSnapshots ? snapshotLogBytes : Replica.SnapshotLogBytes,
         };
         (SnapshotChunkBytes, SnapshotStepBytes) = (Vary(64 * 1024, 1, 100), Vary(256 * 1024, 1, 300));
-        (ScrubStepBytes, ScrubRestTicks) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
+        (ScrubStepBytes, ScrubPauseTicks) = (Vary(192 * 1024, 300, 2_000), Vary(500, 0, 20));
         LogBytesPerStep = _random.Fork(4101).OneOf<int>([512 * 1024, 512 * 1024, 512 * 1024, 256]);
         IdleTicks = _random.Fork(41).OneOf<int>([300, 1, 5]);
         Replica = Replica with
@@ -125,7 +125,7 @@ internal sealed class RandomSettings
     public int ScrubStepBytes { get; }
 
     /// <summary>For how many idle ticks the scrubber pauses after a complete pass.</summary>
-    public int ScrubRestTicks { get; }
+    public int ScrubPauseTicks { get; }
 
     /// <inheritdoc cref="RaftMQ.Replica.Disk.ReplicaDisk.LogBytesPerStep"/>
     public int LogBytesPerStep { get; }

@@ -72,10 +72,10 @@ internal sealed class ReferenceModel
         Leaders.RequireMajority(core, observed);
         VersionRules.RequireSupported(node, _findings);
         RequireApplied(replica, observed, history);
-        if (replica.WrongMessages > 0)
+        if (replica.InvalidMessages > 0)
         {
             _findings.Report(
-                "I22", $"server {observed.Server} has dropped {replica.WrongMessages} messages that break the protocol");
+                "I22", $"server {observed.Server} has dropped {replica.InvalidMessages} messages that break the protocol");
         }
 
         observed.LastBefore = core.Log.Last.Index.Value;

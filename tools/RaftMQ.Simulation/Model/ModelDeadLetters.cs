@@ -154,11 +154,11 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
     private string? TrySend(
         ModelQueue queue, ModelMessage message, DeathReason reason, ReadOnlyMemory<byte>? properties, DeadLetterOutcome outcome)
     {
-        if (message.Origin is { OwedTo: not 0 and var owedTo })
+        if (message.Origin is { RetryTarget: not 0 and var owedTo })
         {
             ModelQueue[] target = [.. engine.Queues.Where(each => each.Id == owedTo)];
             return target.Length == 0 ? TargetGone
-                : Move(queue, message, reason, target, message.Origin with { OwedTo = 0 }, outcome);
+                : Move(queue, message, reason, target, message.Origin with { RetryTarget = 0 }, outcome);
         }
 
         var name = new Utf8Text(queue.Name.Utf8);
@@ -258,7 +258,7 @@ internal sealed class ModelDeadLetters(ModelEngine engine)
         foreach (ModelQueue to in owed)
         {
             engine.Record("keeps a copy for a full queue");
-            ModelOrigin owing = origin with { OwedTo = to.Id };
+            ModelOrigin owing = origin with { RetryTarget = to.Id };
             from.Add(letter with { Origin = owing, Holder = Holder.Retried, UntilMs = NextSecondMs }, reason);
         }
 

@@ -80,9 +80,9 @@ internal sealed class ModelDelays(ModelEngine engine)
         ModelQueue queue, ModelMessage message, ReadOnlyMemory<byte>? properties, DeadLetterOutcome ofEngine)
     {
         (ModelOrigin origin, uint host, var exchange) = (message.Origin!, queue.Name.VirtualHost, new Utf8Text(queue.Name.Utf8));
-        if (origin.OwedTo != 0)
+        if (origin.RetryTarget != 0)
         {
-            ModelQueue[] target = [.. engine.Queues.Where(each => each.Id == origin.OwedTo)];
+            ModelQueue[] target = [.. engine.Queues.Where(each => each.Id == origin.RetryTarget)];
             return target.Length == 0 ? DeadLetterOutcome.TargetGone : Move(queue, message, target, ofEngine);
         }
 
@@ -103,7 +103,7 @@ internal sealed class ModelDelays(ModelEngine engine)
         ModelQueue[] open = [.. routed.Where(to => engine.Publishing.FindId(to, publish) is null)];
         ModelQueue[] full = [.. open.Where(to => ModelPublishing.CheckSpace(to, message, []).Refusal != Refusal.None)];
         ModelQueue[] owed = [.. full.Where(to => !ModelPublishing.DeadLettersRefused(to))];
-        if (open.Length == 0 || (origin.OwedTo != 0 && owed.Length > 0))
+        if (open.Length == 0 || (origin.RetryTarget != 0 && owed.Length > 0))
         {
             return open.Length == 0 ? DeadLetterOutcome.Duplicate : DeadLetterOutcome.Refused;
         }
@@ -125,7 +125,7 @@ internal sealed class ModelDelays(ModelEngine engine)
             {
                 Holder = isRefused ? Holder.DeadLetter : 0,
                 UntilMs = 0,
-                Origin = origin with { OwedTo = 0, PendingId = default, EarlierDeliveries = earlier },
+                Origin = origin with { RetryTarget = 0, PendingId = default, EarlierDeliveries = earlier },
                 IsRedelivered = earlier > 0,
                 Group = message.Group ?? (isGroupOfKey ? MessageGroup.IdOf(origin.RoutingKey.Bytes) : null),
             });
@@ -137,7 +137,7 @@ internal sealed class ModelDelays(ModelEngine engine)
             engine.Record("keeps a due message for a full queue");
             from.Add(letter with
             {
-                Origin = origin with { OwedTo = to.Id },
+                Origin = origin with { RetryTarget = to.Id },
                 Holder = Holder.Retried,
                 UntilMs = RetryMs(from, message),
             });

@@ -16,7 +16,7 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
     public Utf8Text PendingId { get; init; }
 
     /// <summary>The id of the full queue that this copy of a dead letter waits for, or 0.</summary>
-    public uint OwedTo { get; init; }
+    public uint RetryTarget { get; init; }
 
     /// <summary>The exchange from which the message came before it was last dead-lettered.</summary>
     public Utf8Text LastExchange { get; init; }
@@ -27,14 +27,14 @@ internal sealed record ModelOrigin(Utf8Text Exchange, Utf8Text RoutingKey, param
     public int EarlierDeliveries { get; init; }
 
     private object Values =>
-        (Exchange, RoutingKey, HasMoreKeys, WasDelayed, PendingId, OwedTo, LastExchange, Rejections, EarlierDeliveries);
+        (Exchange, RoutingKey, HasMoreKeys, WasDelayed, PendingId, RetryTarget, LastExchange, Rejections, EarlierDeliveries);
 
     public static ModelOrigin? Of(Origin? from) => from is null ? null : new(from.Exchange, from.RoutingKey, from.Deaths)
     {
         HasMoreKeys = from.HasMoreKeys,
         WasDelayed = from.WasDelayed,
         PendingId = from.PendingId,
-        OwedTo = from.OwedTo,
+        RetryTarget = from.RetryTarget,
         Rejections = from.Rejections,
         EarlierDeliveries = from.EarlierDeliveries,
         LastExchange = from.LastExchange,

@@ -6,7 +6,7 @@ using RaftMQ.Replica.Peers;
 namespace RaftMQ.Replica.Tests.Peers;
 
 /// <summary>No message of a peer crashes a replica, either at once or at its next start.</summary>
-public sealed class WrongMessageTests
+public sealed class InvalidMessageTests
 {
     private const int Seeds = 60;
     private const int Steps = 60;
@@ -53,7 +53,7 @@ public sealed class WrongMessageTests
                     cluster.Settle();
                 }
 
-                dropped += cluster.Running.Sum(node => node.Replica.WrongMessages);
+                dropped += cluster.Running.Sum(node => node.Replica.InvalidMessages);
                 foreach (TestNode node in cluster.Nodes)
                 {
                     last = "a restart";

@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Rules;
 /// Serves queues: delivers messages to consumers, then drops or dead-letters messages over the length limit. Each queue that a
 /// request changed is served after the request.
 /// </summary>
-internal sealed class Assignment(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
+internal sealed class Dispatcher(EngineState state, RequestScope scope, MessageMoves moves, QueueRemoval removal)
 {
     public void ServeChanged(int work)
     {

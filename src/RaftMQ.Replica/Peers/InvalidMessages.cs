@@ -3,7 +3,7 @@ namespace RaftMQ.Replica.Peers;
 /// <summary>
 /// Counts and reports invalid messages of peers. No correct node sends one, so the simulator fails if the count is not 0.
 /// </summary>
-internal sealed class WrongMessages(ReplicaContext context)
+internal sealed class InvalidMessages(ReplicaContext context)
 {
     /// <summary>The minimum time between two reports. A peer that sends one invalid message may send thousands.</summary>
     private const int BetweenReportsMs = 60_000;

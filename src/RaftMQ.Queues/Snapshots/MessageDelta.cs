@@ -4,7 +4,7 @@ namespace RaftMQ.Queues.Snapshots;
 /// Delta encoding: writes each message as the difference to the previous message. Consecutive messages are similar, so nearly all
 /// differences are small, and a message takes about 10 bytes.
 /// </summary>
-internal struct MessageDifference
+internal struct MessageDelta
 {
     /// <summary>
     /// The maximum size of an encoded message, in bytes. The terms of the sum are in the order of the fields. The sum assumes

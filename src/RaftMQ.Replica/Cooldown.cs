@@ -4,13 +4,13 @@ namespace RaftMQ.Replica;
 /// A pause that follows heavy work, and lasts as long as the work took. The replica's clock does not advance within a turn, so
 /// the end of the work is measured at the next tick. If the work took less than a tick, the pause ends at that tick.
 /// </summary>
-internal sealed class Rest
+internal sealed class Cooldown
 {
     private long? _workBeganMs;
     private long? _untilMs;
 
     /// <summary>Whether the work has begun and the pause after it is not over.</summary>
-    public bool IsOn => _workBeganMs is not null || _untilMs is not null;
+    public bool IsActive => _workBeganMs is not null || _untilMs is not null;
 
     /// <summary>Records that heavy work began at the given time, in monotonic milliseconds.</summary>
     public void Begin(long beganMs) => _workBeganMs ??= beganMs;

@@ -3,7 +3,7 @@ namespace RaftMQ.Queues.State;
 /// <summary>
 /// Hash seeds for collections and records. With different seeds, the same item has a different hash in each collection.
 /// </summary>
-internal static class Identity
+internal static class HashSeeds
 {
     public const int Ready = 1;
     public const int Held = 2;
