@@ -11,7 +11,6 @@ internal sealed class ApiCall(ParseResult arguments, ApiClient api, bool isJson,
 
     public CancellationToken Cancellation { get; } = cancellation;
 
-    /// <summary>Returns the value of a required argument of the command line.</summary>
     public T Get<T>(Argument<T> argument) => Arguments.GetRequiredValue(argument);
 
     /// <inheritdoc cref="Get{T}(Argument{T})"/>

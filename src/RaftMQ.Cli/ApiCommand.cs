@@ -16,7 +16,6 @@ internal static class ApiCommand
 
     /// <summary>Adds the shared options, and sets an action that chooses the exit code.</summary>
     /// <param name="act">Returns the exit code.</param>
-    /// <param name="inVirtualHost">Whether the command has the option <c>--vhost</c>.</param>
     public static Command Runs(this Command command, Func<ApiCall, Task<int>> act, bool inVirtualHost = true)
     {
         Option<Uri[]> url = SharedOptions.Urls();

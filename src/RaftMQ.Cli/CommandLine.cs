@@ -7,7 +7,6 @@ namespace RaftMQ.Cli;
 /// <summary>The command line with all commands. Every error becomes one line and an exit code.</summary>
 internal static class CommandLine
 {
-    /// <summary>Returns the program with all its commands.</summary>
     public static RootCommand Build()
     {
         var root = new RootCommand("RaftMQ: a replicated, durable message broker for AMQP 0-9-1 and HTTP.");
@@ -44,8 +43,9 @@ internal static class CommandLine
     }
 
     /// <summary>Executes a command line.</summary>
-    /// <param name="redirection">Null for the streams and variables of the process. A node or a supervisor needs those.</param>
-    /// <returns>The exit code.</returns>
+    /// <param name="redirection">
+    /// Null uses the streams and variables of the process. A command that runs a node or a supervisor needs null.
+    /// </param>
     public static async Task<int> RunAsync(string[] args, Redirection? redirection = null)
     {
         CommandConsole.Redirection = redirection;
@@ -86,8 +86,6 @@ internal static class CommandLine
         }
     }
 
-    /// <summary>Reports an internal error.</summary>
-    /// <returns>The exit code.</returns>
     public static ExitCode Report(object exception)
     {
         CommandConsole.Error.WriteLine($"raftmq: internal error, please report it: {exception}");

@@ -44,7 +44,6 @@ internal sealed class LoginOptions
         Description = $"Send passwords and tokens to other machines in clear text (or {ClientVariables.AllowInsecure}=true).",
     };
 
-    /// <summary>Adds the options to a command.</summary>
     public LoginOptions(Command command)
     {
         command.Add(_user);

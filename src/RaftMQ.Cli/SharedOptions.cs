@@ -6,7 +6,6 @@ internal static class SharedOptions
     private const int LongestWaitSeconds = 86_400;
     private const string DefaultUrl = "http://127.0.0.1:8080";
 
-    /// <summary><c>--log-format text|json</c></summary>
     public static Option<LogFormat> LogFormat()
     {
         var option = new Option<LogFormat>("--log-format")
@@ -30,16 +29,13 @@ internal static class SharedOptions
         return option;
     }
 
-    /// <summary><c>--allow-insecure</c></summary>
     public static Option<bool> AllowInsecure() => new("--allow-insecure")
     {
         Description = "Allow clear text on addresses that other machines can reach.",
     };
 
-    /// <summary><c>--json</c></summary>
     public static Option<bool> Json() => new("--json") { Description = "Print JSON instead of text." };
 
-    /// <summary><c>--wait SECONDS</c></summary>
     public static Option<int> Wait() => new("--wait")
     {
         Description =
@@ -63,7 +59,6 @@ internal static class SharedOptions
     /// <summary>
     /// Creates an option whose value is a whole number in a range. The value is null if the option is not given.
     /// </summary>
-    /// <param name="description">The help text of the option.</param>
     /// <param name="help">The name of the value in the help.</param>
     /// <param name="max">The maximum; the minimum is 1.</param>
     public static Option<int?> Number(string name, string description, string help, int max) => new(name)
@@ -93,15 +88,10 @@ internal static class SharedOptions
         CustomParser = result => [.. result.Tokens.Select(token => UrlOf(token.Value, result)).OfType<Uri>()],
     };
 
-    /// <summary><c>--client HOST:PORT</c></summary>
-    /// <param name="description">The help text of the option.</param>
     public static Option<string> Client(string description) => Address("--client", description, Settings.ClientAddress);
 
-    /// <summary><c>--peer HOST:PORT</c></summary>
-    /// <param name="description">The help text of the option.</param>
     public static Option<string> Peer(string description) => Address("--peer", description, Settings.PeerAddress);
 
-    /// <summary>Creates an argument whose value is the id of a node.</summary>
     public static Argument<uint> Node(string name, string description) => new(name)
     {
         Description = description,

@@ -9,7 +9,6 @@ namespace RaftMQ.Consensus;
 /// </summary>
 /// <param name="Cluster">The random id of the cluster.</param>
 /// <param name="Creator">The server that created the cluster. It leads term 1 without an election.</param>
-/// <param name="Members">The first configuration.</param>
 /// <param name="Settings">The first command for the state machine. Raft does not parse the command.</param>
 public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Membership Members, ReadOnlyMemory<byte> Settings)
 {
@@ -29,7 +28,6 @@ public sealed record BootstrapEntry(ClusterId Cluster, ServerId Creator, Members
     /// <summary>A random value that only the members know. Raft only replicates it.</summary>
     public ClusterSecret Secret { get; init; }
 
-    /// <summary>Returns the payload of the log entry.</summary>
     public byte[] Encode()
     {
         byte[] members = Members.Encode();

@@ -9,13 +9,10 @@ namespace RaftMQ.Consensus;
 /// <param name="Newest">The newest supported version, at most 65,535; 0 if the versions are unknown.</param>
 public readonly record struct ClusterVersions(int Oldest, int Newest)
 {
-    /// <summary>The versions that this program supports.</summary>
     public static ClusterVersions OfThisProgram { get; } = new(Oldest: 1, Newest: 1);
 
-    /// <summary>Whether a version is supported.</summary>
     public bool Include(int version) => version >= Oldest && version <= Newest && version != 0;
 
-    /// <summary>Returns the versions that are in both this range and the other range.</summary>
     public ClusterVersions And(ClusterVersions other) => new(Math.Max(Oldest, other.Oldest), Math.Min(Newest, other.Newest));
 
     /// <summary>

@@ -13,7 +13,6 @@ public static class Invariant
     /// The exception ends the process.
     /// </summary>
     /// <param name="condition">The condition that must be true. Use one call for each condition; do not combine several.</param>
-    /// <param name="message">The condition as a sentence, for the error message.</param>
     public static void Require([DoesNotReturnIf(false)] bool condition, string message)
     {
         if (!condition)

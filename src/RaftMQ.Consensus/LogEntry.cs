@@ -41,6 +41,5 @@ public readonly record struct LogEntry(LogIndex Index, Term Term, EntryKind Kind
     /// </summary>
     public const int MaxPayloadBytes = (16 * 1024 * 1024) + (512 * 1024);
 
-    /// <summary>The index and the term.</summary>
     public LogPosition Position => new(Index, Term);
 }

@@ -29,7 +29,6 @@ public enum Suffrage : byte
 /// </param>
 /// <param name="PeerAddress">The address for other nodes, as host:port, at most 255 bytes of UTF-8.</param>
 /// <param name="ClientAddress">The address for clients, as host:port, at most 255 bytes of UTF-8.</param>
-/// <param name="Suffrage">The voting right of the member.</param>
 /// <param name="Replaces">For a learner: the voter that the learner replaces, or 0.</param>
 public sealed record Member(
     NodeId Node, ulong Incarnation, string PeerAddress, string ClientAddress,

@@ -44,7 +44,6 @@ public sealed partial class Membership
     }
 
     /// <summary>Reads the result of <see cref="Encode"/> from the start of <paramref name="bytes"/>.</summary>
-    /// <param name="bytes">The payload. More data may follow the configuration.</param>
     /// <param name="length">The number of bytes that were read.</param>
     /// <exception cref="FormatException">The bytes are not a valid configuration.</exception>
     public static Membership Decode(ReadOnlySpan<byte> bytes, out int length)

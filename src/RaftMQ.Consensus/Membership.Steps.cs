@@ -9,16 +9,13 @@ public sealed partial class Membership
     public Membership WithLearner(Member learner) =>
         new([.. _members, learner with { Suffrage = Suffrage.Learner, Incarnation = 0 }], Version);
 
-    /// <summary>Returns this configuration without a learner.</summary>
     public Membership WithoutLearner(NodeId node) =>
         new([.. _members.Where(member => member.Node != node || member.Suffrage != Suffrage.Learner)], Version);
 
-    /// <summary>Returns this configuration with new addresses for a member.</summary>
     public Membership WithAddresses(NodeId node, string peer, string client) =>
         new([.. _members.Select(member =>
             member.Node == node ? member with { PeerAddress = peer, ClientAddress = client } : member)], Version);
 
-    /// <summary>Returns this configuration with another cluster version.</summary>
     public Membership WithVersion(int version) => new(_members, version);
 
     /// <summary>Returns the joint configuration of the current voters and the new ones (thesis §4.3).</summary>

@@ -14,7 +14,6 @@ public sealed class NodeMap<T> : IReadOnlyCollection<T>
     /// <inheritdoc/>
     public int Count => _nodes.Count;
 
-    /// <summary>Sets the value of a node.</summary>
     public T this[NodeId node]
     {
         set
@@ -31,7 +30,6 @@ public sealed class NodeMap<T> : IReadOnlyCollection<T>
         }
     }
 
-    /// <summary>Gets the value of a node.</summary>
     public bool TryGetValue(NodeId node, [MaybeNullWhen(false)] out T value)
     {
         int at = _nodes.IndexOf(node);
@@ -39,10 +37,8 @@ public sealed class NodeMap<T> : IReadOnlyCollection<T>
         return at >= 0;
     }
 
-    /// <summary>Whether a node has a value.</summary>
     public bool Contains(NodeId node) => _nodes.Contains(node);
 
-    /// <summary>Removes the value of a node, if it has one.</summary>
     public void Remove(NodeId node)
     {
         int at = _nodes.IndexOf(node);
@@ -53,14 +49,12 @@ public sealed class NodeMap<T> : IReadOnlyCollection<T>
         }
     }
 
-    /// <summary>Removes all values.</summary>
     public void Clear()
     {
         _nodes.Clear();
         _values.Clear();
     }
 
-    /// <summary>Returns the values in the order of the node ids.</summary>
     public List<T>.Enumerator GetEnumerator() => _values.GetEnumerator();
 
     IEnumerator<T> IEnumerable<T>.GetEnumerator() => GetEnumerator();

@@ -96,8 +96,8 @@ public sealed class PeerProgress
     internal LogPosition? CatchesUpFrom { get; set; }
 
     /// <summary>
-    /// The period in which the peer must gain on the leader, so that the entries after <see cref="CatchesUpFrom"/> are kept: its
-    /// length, and the number of entries that the peer lacked at its start.
+    /// The length of the period in which the peer must reduce its lag, and the lag in entries at its start. If the lag does not
+    /// shrink, the leader stops keeping the entries after <see cref="CatchesUpFrom"/>.
     /// </summary>
     internal (int Ticks, ulong Lag) CatchUpPeriod { get; set; }
 

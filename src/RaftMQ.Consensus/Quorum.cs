@@ -13,7 +13,6 @@ public static class Quorum
     /// commit, if that entry is from the leader's term (§5.4.2). For read rounds, the result is the latest confirmed round
     /// (thesis §6.4).
     /// </summary>
-    /// <param name="membership">The configuration in force.</param>
     /// <param name="valueOf">Returns the value that a voter has reached.</param>
     public static ulong ReachedByMajority(Membership membership, Func<ServerId, ulong> valueOf)
     {
@@ -22,8 +21,6 @@ public static class Quorum
     }
 
     /// <summary>Whether a set of servers contains a majority.</summary>
-    /// <param name="membership">The configuration in force.</param>
-    /// <param name="includes">Whether a server is in the set.</param>
     public static bool IsMajority(Membership membership, Func<ServerId, bool> includes) =>
         IsMajority(membership.NewVoters, includes) && (!membership.IsJoint || IsMajority(membership.OldVoters, includes));
 

@@ -77,7 +77,6 @@ public sealed partial class RaftCore
         return new ProposeResult(ProposeOutcome.Proposed, AppendOwn(EntryKind.Command, time, command));
     }
 
-    /// <summary>Whether a leadership transfer is in progress.</summary>
     public bool IsTransferring => _transferTarget is not null;
 
     /// <summary>

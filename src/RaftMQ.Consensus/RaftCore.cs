@@ -87,7 +87,6 @@ public sealed partial class RaftCore
         ResetElectionTimer();
     }
 
-    /// <summary>Whether this server is a follower, a candidate or the leader.</summary>
     public Role Role { get; private set; }
 
     /// <summary>The latest term this server has seen.</summary>

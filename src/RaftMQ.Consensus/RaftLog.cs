@@ -26,7 +26,6 @@ public sealed class RaftLog
     /// </summary>
     private bool _lastTimeIsUpperBound;
 
-    /// <summary>Creates the log from the state that was recovered from disk.</summary>
     public RaftLog(RecoveredLog recovered)
     {
         Invariant.Require(recovered.LastIndex >= recovered.Base.Index, "a log ends at its base or after it");

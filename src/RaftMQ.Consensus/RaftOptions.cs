@@ -12,7 +12,6 @@ public sealed record RaftOptions
     /// </summary>
     public const int LargeTailMs = 2_000;
 
-    /// <summary>The node id and incarnation of this server.</summary>
     public required ServerId Self { get; init; }
 
     /// <summary>The seed for random election timeouts. Use a different seed for each start.</summary>

@@ -9,8 +9,6 @@ public readonly record struct ReadReady(ReadId Read, LogIndex Index);
 /// A request to load log entries that a follower needs and that are no longer in memory. Complete the request with
 /// <see cref="RaftCore.OnEntriesLoaded"/>.
 /// </summary>
-/// <param name="For">The follower.</param>
-/// <param name="First">The first entry needed.</param>
 /// <param name="Last">The last entry that may be loaded. This entry exists and is durable.</param>
 /// <param name="MaxBytes">
 /// The maximum total size of the payloads in bytes. The first entry is loaded even if it exceeds the limit.
@@ -21,7 +19,6 @@ public readonly record struct LoadRequest(ServerId For, LogIndex First, LogIndex
 /// A request to load a piece of a snapshot for a follower. Complete the request with <see cref="RaftCore.OnSnapshotLoaded"/> or
 /// <see cref="RaftCore.OnSnapshotGone"/>.
 /// </summary>
-/// <param name="For">The follower.</param>
 /// <param name="Snapshot">The last entry that the snapshot covers.</param>
 /// <param name="Offset">The offset of the piece in the snapshot, in bytes.</param>
 /// <param name="MaxBytes">The maximum size of the piece in bytes.</param>

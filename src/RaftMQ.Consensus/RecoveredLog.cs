@@ -6,7 +6,6 @@ public readonly record struct TermRange(LogIndex First, Term Term);
 /// <summary>The durable state that storage has recovered from disk after a start.</summary>
 public sealed record RecoveredLog
 {
-    /// <summary>The term and the vote.</summary>
     public HardState HardState { get; init; }
 
     /// <summary>
@@ -39,6 +38,5 @@ public sealed record RecoveredLog
     /// <summary>The last entries of the log, up to <see cref="LastIndex"/>. There may be none.</summary>
     public IReadOnlyList<LogEntry> Tail { get; init; } = [];
 
-    /// <summary>The state of an empty disk.</summary>
     public static RecoveredLog Empty { get; } = new();
 }

@@ -30,7 +30,6 @@ public readonly record struct ClusterId(UInt128 Value)
     /// <summary>No cluster: the node is uninitialised.</summary>
     public static readonly ClusterId None;
 
-    /// <summary>Whether this id is not <see cref="None"/>.</summary>
     public bool IsSet => Value != 0;
 
     /// <summary>Reads the result of <see cref="ToString"/>.</summary>

@@ -32,7 +32,6 @@ internal sealed class SnapshotReception
     /// </summary>
     public int StalledTicks { get; private set; }
 
-    /// <summary>The piece that the disk is writing.</summary>
     public SnapshotPiece? Writing { get; private set; }
 
     /// <summary>Whether the disk is writing the last piece, after which the snapshot replaces the log and the state.</summary>
@@ -53,7 +52,6 @@ internal sealed class SnapshotReception
     public bool IsNewerThan(InstallSnapshot request) =>
         request.From == _leader && request.Term == Term && request.Snapshot.Index < _snapshot.Index;
 
-    /// <summary>Whether the disk is writing this piece.</summary>
     public bool IsWriting(SnapshotPiece piece) =>
         Writing is { } writing && (writing.From, writing.Term) == (piece.From, piece.Term)
             && (writing.Snapshot, writing.Offset, writing.IsLast) == (piece.Snapshot, piece.Offset, piece.IsLast);

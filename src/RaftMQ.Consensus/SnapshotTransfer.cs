@@ -19,7 +19,6 @@ public sealed class SnapshotTransfer
     /// <summary>The number of bytes that the follower is known to have stored. The next piece starts at this offset.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>Whether a piece is in flight.</summary>
     public bool IsPieceInFlight { get; private set; }
 
     /// <summary>The entry up to which the follower keeps its own message bodies.</summary>

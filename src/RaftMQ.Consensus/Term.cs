@@ -6,7 +6,6 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     /// <summary>The term before any election.</summary>
     public static readonly Term Zero = new(0);
 
-    /// <summary>The next term, which a candidate uses for its election.</summary>
     public Term Next => new(Value + 1);
 
     /// <inheritdoc/>
@@ -15,15 +14,11 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     /// <inheritdoc/>
     public override string ToString() => Value.ToString(System.Globalization.CultureInfo.InvariantCulture);
 
-    /// <summary>Compares two terms.</summary>
     public static bool operator <(Term a, Term b) => a.Value < b.Value;
 
-    /// <summary>Compares two terms.</summary>
     public static bool operator >(Term a, Term b) => a.Value > b.Value;
 
-    /// <summary>Compares two terms.</summary>
     public static bool operator <=(Term a, Term b) => a.Value <= b.Value;
 
-    /// <summary>Compares two terms.</summary>
     public static bool operator >=(Term a, Term b) => a.Value >= b.Value;
 }

@@ -2,7 +2,6 @@ using System.Reflection;
 
 namespace RaftMQ.Server;
 
-/// <summary>The version of this program.</summary>
 internal static class ProgramVersion
 {
     /// <summary>The version number, for example <c>0.1.0</c>, without the commit hash that the build appends.</summary>

@@ -4,12 +4,10 @@ namespace RaftMQ.Transport;
 /// Limits the connections per remote address, so that one machine cannot use up all connections. An IPv6 /64 network counts as
 /// one address, because one machine may own the whole network. Loopback addresses are not counted. The class is thread-safe.
 /// </summary>
-/// <param name="max">The maximum number of concurrent connections from one address.</param>
 public sealed class ConnectionsPerAddress(int max)
 {
     private readonly Dictionary<IPAddress, int> _counts = [];
 
-    /// <summary>The maximum number of concurrent connections from one address.</summary>
     public int Max => max;
 
     /// <summary>Counts a connection, unless its address has reached the limit.</summary>
@@ -31,7 +29,6 @@ public sealed class ConnectionsPerAddress(int max)
         }
     }
 
-    /// <summary>Stops counting a connection that has ended.</summary>
     public void Remove(EndPoint? remote)
     {
         if (KeyOf(remote) is not { } key)

@@ -272,6 +272,5 @@ public sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <summary>The parts that exist only after <see cref="Start"/>.</summary>
     private sealed record Running(LinkContext Context, Acceptor Acceptor);
 }

@@ -1,6 +1,5 @@
 namespace RaftMQ.Transport;
 
-/// <summary>Settings of <see cref="PeerNetwork"/>.</summary>
 public sealed record PeerNetworkOptions
 {
     /// <summary>
@@ -40,6 +39,5 @@ public sealed record PeerNetworkOptions
     /// <summary>Returns the certificates for a new connection, which then uses mutual TLS 1.3. Null for clear text.</summary>
     public Func<PeerCertificates>? Certificates { get; init; }
 
-    /// <summary>The timeouts of the connections.</summary>
     public PeerTimeouts Timeouts { get; init; } = new();
 }

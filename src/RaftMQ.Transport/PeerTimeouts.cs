@@ -3,7 +3,6 @@ namespace RaftMQ.Transport;
 /// <summary>The timeouts of connections. They affect only availability, never correctness.</summary>
 public sealed record PeerTimeouts
 {
-    /// <summary>The clock that measures the timeouts.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <summary>The timeout for the whole handshake. Default 5 s.</summary>

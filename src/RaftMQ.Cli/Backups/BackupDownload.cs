@@ -1,7 +1,6 @@
 namespace RaftMQ.Cli.Backups;
 
 /// <summary>Downloads a backup from a running node. Each part is checked when it arrives, and each wait has a timeout.</summary>
-/// <param name="node">The client address of the node.</param>
 internal sealed class BackupDownload(Uri node, ClientCredentials credentials) : IDisposable
 {
     private const int PieceBytes = 256 * 1024;

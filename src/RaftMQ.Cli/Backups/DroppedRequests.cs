@@ -13,7 +13,6 @@ internal sealed class DroppedRequests
     private readonly Groups _withoutEffect = new();
     private readonly HashSet<ulong> _unmatched;
 
-    /// <param name="skipped">The entries that the operator skips.</param>
     public DroppedRequests(IEnumerable<ulong> skipped) => _unmatched = [.. skipped];
 
     /// <summary>The indexes of the entries that the operator asked to skip, but that had no requests to drop.</summary>

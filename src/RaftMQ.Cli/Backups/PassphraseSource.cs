@@ -17,7 +17,6 @@ internal sealed class PassphraseSource(string? file)
     /// <summary>The name of the option or variable that provides the passphrase; null if neither is set.</summary>
     public string? GivenBy => file is not null ? OptionName : _variable is not null ? Variable : null;
 
-    /// <summary><c>--passphrase-file FILE</c></summary>
     public static Option<string> Option() => new(OptionName)
     {
         Description = $"A file with the passphrase in its first line. [default: {Variable}, or the command asks]",

@@ -29,7 +29,6 @@ internal sealed class UnfinishedFile : IDisposable
 
     public Stream Content => _file;
 
-    /// <summary>The temporary name of a file.</summary>
     public static string PartOf(string path) => path + ".part";
 
     /// <summary>Makes the data durable and gives the file its name.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Cluster;
 
-/// <summary>Describes the members of a cluster.</summary>
 internal static class ClusterText
 {
     public const string Done = "done";
@@ -71,7 +70,6 @@ internal static class ClusterText
     public static string WithMissing(string said, ClusterReport report) =>
         Missing(report) is { } missing ? $"{said}; {missing}" : said;
 
-    /// <summary>The members in one line.</summary>
     public static string Members(ClusterReport report) =>
         $"members: {string.Join(", ", report.Members.Select(member => member.Node).Distinct())}; "
         + (report.LeadingMember is { } leader ? $"node {leader.Node} leads" : "no leader at the moment");

@@ -46,7 +46,6 @@ internal static class DevCommand
         return command;
     }
 
-    /// <summary><c>--data DIR</c></summary>
     public static Option<string> Data() => new("--data")
     {
         Description = "Data folder of the cluster.",

@@ -15,10 +15,8 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     /// <summary>The distance from a node's client port to its preferred peer port.</summary>
     private const int ToPeerPort = 1_000;
 
-    /// <summary>The standard port of AMQP.</summary>
     public const int UsualAmqpPort = 5_672;
 
-    /// <summary>The port of RabbitMQ's management API.</summary>
     public const int UsualManagementPort = 15_672;
 
     /// <summary>The highest id that a new node can get. It is far above the maximum number of members.</summary>
@@ -55,7 +53,6 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
     }
 
     /// <summary>The lowest free id for a new node, or null if there is none.</summary>
-    /// <param name="isTaken">Whether an id is in use.</param>
     public int? FreeId(Func<int, bool> isTaken)
     {
         for (int id = 1; id <= LargestId && ClientPort(id) <= LargestPort; id++)
@@ -71,7 +68,6 @@ internal sealed record DevPlan([property: JsonPropertyName("clientPort")] int Fi
         return null;
     }
 
-    /// <summary>Returns a free peer port for a node.</summary>
     public int ChoosePeerPort(int id)
     {
         int usual = ClientPort(id) + ToPeerPort;

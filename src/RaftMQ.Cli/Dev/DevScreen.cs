@@ -62,7 +62,6 @@ internal sealed class DevScreen
 
     public void Started(int node, int pid) => Event($"node {node}", $"started again, process {pid}");
 
-    /// <summary>Reports that a node was added to the plan and started.</summary>
     public void Added(int node, string clients) =>
         Event($"node {node}", $"started, to join the others: clients at http://{clients}");
 

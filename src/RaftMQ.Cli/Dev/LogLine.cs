@@ -15,10 +15,8 @@ internal static class LogLine
         && (line.AsSpan(MessageColumn).StartsWith(StartProgress.Reading, StringComparison.Ordinal)
             || line.AsSpan(MessageColumn).StartsWith(StartProgress.Replaying, StringComparison.Ordinal));
 
-    /// <summary>The message of a log line.</summary>
     public static string MessageOf(string line) => line[MessageColumn..];
 
-    /// <summary>The line without its time.</summary>
     public static string WithoutTime(string line) => HasTime(line) ? line[LevelAt..] : line;
 
     private static bool HasTime(string line) =>

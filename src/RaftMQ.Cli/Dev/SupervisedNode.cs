@@ -29,7 +29,6 @@ internal sealed class SupervisedNode
     /// <summary>Completes with the last exit code when the node has ended and will not be restarted.</summary>
     public Task<int> Ended { get; }
 
-    /// <summary>Whether the node's process is running at the moment.</summary>
     public bool IsRunning => Volatile.Read(ref _running) is not null;
 
     /// <summary>Asks the node to stop, and does not restart the node.</summary>

@@ -66,7 +66,6 @@ internal sealed class Supervisor(DevFolder folder, DevPlan first, DevScreen scre
         }
     }
 
-    /// <summary>Starts the nodes that were added to the plan, and stops the removed nodes.</summary>
     private void FollowPlan(CancellationToken killRequested)
     {
         try

@@ -48,7 +48,6 @@ internal static class HealthChecks
 
     public static bool Has(string command) => command == "version" || _checks.ContainsKey(command);
 
-    /// <returns>The text for standard output.</returns>
     /// <exception cref="CommandFailedException">The check has failed, or the command line is invalid.</exception>
     public static async Task<string> RunAsync(ToolCall call, Func<string, string?> variable)
     {

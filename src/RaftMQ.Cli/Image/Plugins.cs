@@ -15,8 +15,9 @@ internal static class Plugins
         ["rabbitmq_auth_mechanism_ssl"] = "EXTERNAL works on a port with TLS",
     };
 
-    /// <returns>The text for standard output.</returns>
-    /// <exception cref="CommandFailedException">RaftMQ cannot be as the command asks.</exception>
+    /// <exception cref="CommandFailedException">
+    /// RaftMQ lacks a plugin that the command enables, or cannot disable a built-in feature.
+    /// </exception>
     public static string Run(ToolCall call)
     {
         call.RequireKnownOptions(

@@ -37,7 +37,6 @@ internal sealed record InspectionReport(
     internal static string Hex(ulong value) => value.ToString("x16", CultureInfo.InvariantCulture);
 }
 
-/// <summary>The cluster and the node that own the folder. <c>Cluster</c> is null while the node has no data.</summary>
 internal sealed record IdentityReport(string? Cluster, uint Node, string Incarnation);
 
 /// <summary>A summary of the log. It covers the log up to the end, or up to the first damage.</summary>
@@ -75,14 +74,12 @@ internal sealed record LogReport(
         log.EntriesAfterDamage);
 }
 
-/// <summary>The position of an entry.</summary>
 internal sealed record PositionReport(ulong Index, ulong Term)
 {
     public static PositionReport? Of(LogPosition position) =>
         position.Index == LogIndex.Zero ? null : new(position.Index.Value, position.Term.Value);
 }
 
-/// <summary>The server that this node has voted for.</summary>
 internal sealed record VoteReport(uint Node, string Incarnation);
 
 /// <summary>The number of entries of each kind, including entries that were removed later.</summary>
@@ -212,7 +209,6 @@ internal sealed record RequestReport(string Kind, string? Queue, bool HasIdempot
     ];
 }
 
-/// <summary>The JSON serializers for the reports. They are generated at build time, and use no reflection.</summary>
 [JsonSerializable(typeof(InspectionReport))]
 [JsonSerializable(typeof(ListedReport))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

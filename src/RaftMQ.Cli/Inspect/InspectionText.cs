@@ -3,7 +3,6 @@ namespace RaftMQ.Cli.Inspect;
 /// <summary>Prints an inspection as a short report.</summary>
 internal sealed class InspectionText(TextWriter output)
 {
-    /// <summary>Writes the report.</summary>
     public void Write(string path, FolderInspection folder)
     {
         output.WriteLine(path);

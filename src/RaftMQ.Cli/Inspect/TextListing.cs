@@ -4,7 +4,6 @@ namespace RaftMQ.Cli.Inspect;
 /// Lists entries, one in each line, in the order in which they were written. Truncations and damage are listed between the
 /// entries.
 /// </summary>
-/// <param name="range">The entries to list.</param>
 internal sealed class TextListing(TextWriter output, IndexRange range) : IJournalVisitor
 {
     private bool _hasTitle;

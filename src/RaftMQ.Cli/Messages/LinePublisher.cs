@@ -4,7 +4,6 @@ namespace RaftMQ.Cli.Messages;
 /// Publishes each line as a message. Only one request is in flight at a time. So the messages keep their order, and after a
 /// failure the user knows where to continue.
 /// </summary>
-/// <param name="properties">The properties that every message gets.</param>
 internal sealed class LinePublisher(ApiClient api, Destination destination, JsonObject properties)
 {
     /// <summary>The number of lines that the cluster has stored so far.</summary>

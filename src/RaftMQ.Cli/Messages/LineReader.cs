@@ -19,7 +19,6 @@ internal sealed class LineReader(Stream input)
     private long _lines;
     private bool _isAtEnd;
 
-    /// <summary>The bytes read so far.</summary>
     public long BytesRead { get; private set; }
 
     /// <summary>Returns the next lines; empty at the end. The memory of the lines is valid until the next call.</summary>

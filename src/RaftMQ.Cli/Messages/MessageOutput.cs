@@ -3,9 +3,6 @@ using Microsoft.Win32.SafeHandles;
 namespace RaftMQ.Cli.Messages;
 
 /// <summary>Writes received messages to standard output.</summary>
-/// <param name="output">The output, without a buffer.</param>
-/// <param name="isTerminal">Whether the output is a terminal.</param>
-/// <param name="isJson">Whether each line is the message as JSON, and not only its body.</param>
 internal sealed class MessageOutput(Stream output, bool isTerminal, bool isJson)
 {
     private const int BrokenPipeOnUnix = 32;

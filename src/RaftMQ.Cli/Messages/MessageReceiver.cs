@@ -6,7 +6,6 @@ namespace RaftMQ.Cli.Messages;
 /// </summary>
 internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput output)
 {
-    /// <summary>The maximum number of messages in one receive request.</summary>
     private const int MaxAtATime = 100;
 
     /// <summary>
@@ -29,7 +28,6 @@ internal sealed class MessageReceiver(ApiClient api, string queue, MessageOutput
     public int Late { get; private set; }
 
     /// <summary>Receives messages.</summary>
-    /// <param name="max">The maximum number of messages to receive.</param>
     /// <param name="stop">Stops the receiver. Messages that were not written return to the queue.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
     public async Task ReceiveAsync(long max, CancellationToken stop)

@@ -12,7 +12,6 @@ internal sealed class PublishInput
         command.Add(_lines);
     }
 
-    /// <summary>Whether each line is a message.</summary>
     public bool HasLines(ParseResult arguments) => arguments.GetValue(_lines);
 
     /// <summary>Opens the input.</summary>

@@ -4,7 +4,6 @@ namespace RaftMQ.Cli.Messages;
 /// Interprets the reply to a request that publishes lines: which lines are stored, and at which line the user can continue.
 /// </summary>
 /// <param name="first">The number of the first line in the request. All earlier lines are stored.</param>
-/// <param name="count">How many lines the request has.</param>
 internal sealed class PublishedLines(ApiReply<PublishResponse> reply, long first, int count)
 {
     /// <summary>The error message, with advice on how to continue; null if all lines are stored.</summary>

@@ -17,7 +17,6 @@ internal sealed class StreamPrinter(ApiClient api, string queue, MessageOutput o
     /// <param name="start">
     /// The first request. It must not wait: a retry of "next" would miss the messages that came during the first attempt.
     /// </param>
-    /// <param name="max">The maximum number of messages to write.</param>
     /// <exception cref="IOException">A message could not be written.</exception>
     public async Task PrintAsync(ReadStreamRequest start, long max, CancellationToken stop)
     {

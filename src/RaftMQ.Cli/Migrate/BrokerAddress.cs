@@ -1,6 +1,8 @@
 namespace RaftMQ.Cli.Migrate;
 
-/// <summary>What the command line says about one broker. No URL in here has a login, so messages may show them.</summary>
+/// <summary>
+/// The addresses and the login of one broker, from the command line. The URLs contain no credentials, so messages may show them.
+/// </summary>
 internal sealed class BrokerAddress
 {
     /// <summary>RabbitMQ and <c>raftmq dev</c> have their management port this far above their AMQP port.</summary>
@@ -67,11 +69,13 @@ internal sealed class BrokerAddress
         AllowsInsecure = true,
     };
 
-    /// <summary>The given addresses of the management API, or else the usual ones beside the AMQP ports.</summary>
+    /// <summary>
+    /// The given addresses of the management API, or else the default ports on the hosts of the AMQP addresses.
+    /// </summary>
     public IEnumerable<Uri> HttpCandidates() => HttpUrls.Count > 0 ? HttpUrls : AmqpUrls.SelectMany(
         url => Candidates(url, "http", [url.Port + PortDistance, UsesTls(url) ? 15671 : 15672, 8080])).Distinct();
 
-    /// <summary>The given AMQP addresses, or else the likely ones beside a management API.</summary>
+    /// <summary>The given AMQP addresses, or else the likely AMQP ports on the host of a management API.</summary>
     /// <param name="listed">The AMQP ports that the broker lists. Behind a port mapping they are wrong.</param>
     public IEnumerable<Uri> AmqpCandidates(Uri http, IEnumerable<int> listed) => AmqpUrls.Count > 0 ? AmqpUrls
         : HttpUrls.Prepend(http).SelectMany(

@@ -91,8 +91,8 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     }
 
     /// <summary>
-    /// Leaves out the auto-delete queues that have a consumer. Such a queue ends with its consumer, who declares a new one at the
-    /// target, often with another name. A copy would get messages for ever.
+    /// Skips the auto-delete queues that have a consumer. Such a queue is deleted with its consumer, which then declares a new
+    /// queue at the target, often with another name. A copy would have no consumer, and would fill up forever.
     /// </summary>
     private async Task<List<ImportNote>> LeaveOutQueuesOfConsumersAsync(JsonObject document)
     {
@@ -135,9 +135,9 @@ internal sealed class DefinitionCopy(RemoteBroker source, RemoteBroker target, M
     }
 
     /// <summary>
-    /// Leaves out the policies, limits and permissions that the target has, and the overrides of a queue that has some there.
-    /// Otherwise a repeated command would lower a length limit that was raised meanwhile, and the queue would drop messages
-    /// that the source no longer has.
+    /// Skips the policies, limits and permissions that exist at the target, and the overrides of a queue that already has
+    /// overrides there. Otherwise a repeated command would lower a length limit that was raised meanwhile, and the queue would
+    /// drop messages that the source no longer has.
     /// </summary>
     private async Task<ImportNote[]> KeepRulesOfTargetAsync(JsonObject document, CancellationToken cancellation)
     {

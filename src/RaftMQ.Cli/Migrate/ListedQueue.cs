@@ -33,7 +33,9 @@ internal sealed class ListedQueue(JsonObject json)
 
     public long Unacknowledged { get; } = Count(json["messages_unacknowledged"]) ?? 0;
 
-    /// <summary>Includes the dead letters that wait for their target. A queue of RabbitMQ delays only those.</summary>
+    /// <summary>
+    /// The delayed messages, including dead letters that wait for their target. RabbitMQ has only the second kind.
+    /// </summary>
     public long Delayed { get; } = Count(json["messages_delayed"] ?? json["messages_dlx"]) ?? 0;
 
     /// <summary>The part of <see cref="Ready"/> that waits for earlier messages of its groups.</summary>
@@ -50,7 +52,7 @@ internal sealed class ListedQueue(JsonObject json)
         Count(Overridden(json, "expiresUnusedMs", Setting(json, "expires"))) is > 0 and var ms
             ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : null;
 
-    /// <summary>How often a message may return before the queue gives it up; null for no limit.</summary>
+    /// <summary>How often a message may be requeued before it is dead-lettered or dropped; null for no limit.</summary>
     public long? DeliveryLimit { get; } = Count(json["delivery_limit"] ?? Setting(json, "delivery-limit"));
 
     /// <summary>Returns a number of at least 0; null for anything else.</summary>

@@ -50,7 +50,7 @@ internal sealed class Migration(RemoteBroker source, RemoteBroker target, Migrat
 
     private string HostPath => options.VirtualHost is { } host ? "/" + Uri.EscapeDataString(host) : "";
 
-    /// <param name="stop">Ends the run after the messages that are on their way.</param>
+    /// <param name="stop">Ends the run once the messages in flight have moved.</param>
     /// <exception cref="CommandFailedException">The run cannot begin, or what is left cannot be counted.</exception>
     /// <exception cref="OperationCanceledException">The run was stopped before it moved a message.</exception>
     public async Task<MigrationReport> RunAsync(CancellationToken stop)

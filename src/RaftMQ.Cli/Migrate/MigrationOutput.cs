@@ -2,7 +2,7 @@ namespace RaftMQ.Cli.Migrate;
 
 /// <summary>The result of a run, as <c>--json</c> prints it.</summary>
 /// <param name="Moved">The messages that have moved, or would move.</param>
-/// <param name="MaybeTwice">The messages that were on their way when a connection failed.</param>
+/// <param name="MaybeTwice">The messages that were in flight when a connection failed. The target may have them twice.</param>
 internal sealed record MigrationReport(
     bool DryRun, ImportReport Definitions, long Moved, long MaybeTwice, IReadOnlyList<MovedMessages> Queues,
     IReadOnlyList<LeftMessages> Left, IReadOnlyList<string> Warnings, bool SourceIsEmpty);

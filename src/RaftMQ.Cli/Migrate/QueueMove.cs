@@ -8,10 +8,9 @@ namespace RaftMQ.Cli.Migrate;
 internal sealed record MoveContext(RemoteBroker Source, RemoteBroker Target, long MaxMessageBytes, CancellationToken Stop);
 
 /// <summary>Moves the messages of one queue. It acknowledges a message only after the target has confirmed it.</summary>
-/// <param name="targetHost">The virtual host at the target.</param>
 internal sealed class QueueMove(MoveContext context, ListedQueue queue, string targetHost)
 {
-    /// <summary>With fewer messages, a consumer saves no time.</summary>
+    /// <summary>For a shorter queue, a consumer is no faster than <c>basic.get</c>.</summary>
     private const int MinMessagesToSubscribe = 20;
 
     /// <summary>Each failure of the source may count against a delivery limit, which is 20 by default.</summary>
@@ -30,7 +29,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private bool _hasLargeMessages;
     private int _sourceFailures;
 
-    /// <summary>How often the source has taken back messages that waited here, for example at its consumer timeout.</summary>
+    /// <summary>
+    /// How often the source has requeued messages that were buffered here, for example at its consumer timeout.
+    /// </summary>
     private int _returns;
     private string? _whyKept;
     private string? _failure;
@@ -39,13 +40,15 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     public long Moved { get; private set; }
 
-    /// <summary>The messages that were on their way when a connection failed. The target may have them twice.</summary>
+    /// <summary>The messages that were in flight when a connection failed. The target may have them twice.</summary>
     public long MaybeTwice { get; private set; }
 
     /// <summary>The ready messages at the source, as far as known.</summary>
     public long Ready { get; private set; } = queue.Ready ?? 0;
 
-    /// <summary>Whether messages went through an exchange of their own.</summary>
+    /// <summary>
+    /// Whether messages were published through a helper exchange; see <see cref="TargetQueue.ExchangePrefix"/>.
+    /// </summary>
     public bool UsesExchange { get; private set; }
 
     /// <summary>Whether the queue at the target drops a message whose id it has seen.</summary>
@@ -54,13 +57,13 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     /// <summary>Whether the queue has expired at the target, or was deleted there, after messages had moved into it.</summary>
     public bool HasVanished { get; private set; }
 
-    /// <summary>Why messages do not move; null if nothing is in their way.</summary>
+    /// <summary>Why the messages cannot move; null if there is no problem.</summary>
     public string? Problem => _failure ?? _whyKept;
 
     /// <summary>Whether the last pass has ended with a failure that may go away by itself, such as a lost connection.</summary>
     public bool IsInterrupted { get; private set; }
 
-    /// <summary>Whether another pass could only do harm.</summary>
+    /// <summary>Whether the move has ended for good, because another pass could only do harm.</summary>
     private bool HasGivenUp { get; set; }
 
     /// <summary>Moves the messages that wait now. A failure of a broker becomes <see cref="Problem"/>.</summary>
@@ -88,7 +91,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     }
 
     /// <summary>
-    /// Keeps a queue with <c>x-expires</c> alive at the target, because publishing is no use of a queue. May run during a pass.
+    /// Keeps a queue with <c>x-expires</c> alive at the target, because a publish does not count as a use. May run during a pass.
     /// </summary>
     /// <param name="isLast">Whether to renew even if the last renewal is recent.</param>
     public async Task RenewAsync(bool isLast)
@@ -119,7 +122,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         _source = null;
     }
 
-    /// <summary>Finds out what a pass would meet, without receiving a message.</summary>
+    /// <summary>A dry run: finds the problems that a pass would have, without receiving a message.</summary>
     public async Task InspectAsync()
     {
         try
@@ -414,7 +417,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         }
     }
 
-    /// <summary>What the queue at the target can still take.</summary>
+    /// <summary>The remaining capacity of the queue at the target.</summary>
     private readonly record struct Space(long Messages, long Bytes)
     {
         public bool IsUnlimited => Math.Min(Messages, Bytes) > long.MaxValue / 2;

@@ -18,16 +18,18 @@ internal sealed record TakenMessage(ulong Tag, string Exchange, string RoutingKe
 /// </summary>
 internal sealed class SourceQueue(IChannel channel, string name)
 {
-    /// <summary>The most messages of a queue that are on their way.</summary>
+    /// <summary>The maximum number of messages of one queue in flight.</summary>
     public const int WindowMessages = 256;
 
     /// <summary>The most bytes of a queue that wait for their confirm, unless a single message is larger.</summary>
     public const int WindowBytes = 4 * 1024 * 1024;
 
-    /// <summary>The most bytes that wait here. A prefetch limits only the count, and messages may suddenly be larger.</summary>
+    /// <summary>
+    /// The maximum size of the buffered messages. A prefetch limits only their count, and messages may suddenly be larger.
+    /// </summary>
     private const int MaxWaitingBytes = 16 * WindowBytes;
 
-    /// <summary>A consumer that gets nothing for so long has emptied the queue.</summary>
+    /// <summary>If a consumer gets no delivery for this long, the queue counts as empty.</summary>
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(2);
 
     private readonly ChannelSender _sender = new(channel);
@@ -40,13 +42,11 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
     public bool IsOpen => channel.IsOpen;
 
-    /// <summary>Whether messages are still with the consumer, or may be on their way to it.</summary>
     public bool IsSubscribed => _subscription is not null;
 
     /// <summary>Whether deliveries were dropped to bound the memory. Only closing the channel brings them back.</summary>
     public bool HasOverflowed { get; private set; }
 
-    /// <summary>Whether <see cref="TakeAsync"/> returns a message at once.</summary>
     public bool HasWaiting => _front.Count > 0 || _subscription?.Messages.Reader.Count > 0;
 
     /// <summary>The prefetch with which messages of the sizes seen so far fill one window.</summary>
@@ -103,7 +103,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
         return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
     }
 
-    /// <summary>After the end of the channel: how many moved messages the source may deliver again. Counts each once.</summary>
+    /// <summary>
+    /// Call after the channel has closed. Returns how many moved messages the source may redeliver, and resets the count.
+    /// </summary>
     /// <param name="inFlight">The messages that were sent to the target, and are not acknowledged.</param>
     public long TakeMaybeTwice(int inFlight = 0) =>
         Math.Min(Interlocked.Exchange(ref _unprovenAcks, 0) + inFlight, WindowMessages);
@@ -168,7 +170,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
         public ushort Prefetch => prefetch;
 
-        /// <summary>Null after the cancellation.</summary>
+        /// <summary>The consumer tag; null once the consumer is cancelled.</summary>
         public string? Tag { get; set; }
 
         public bool HasOverflowed { get; private set; }

@@ -25,7 +25,6 @@ internal sealed class TargetQueue : IAsyncDisposable
     /// <summary>Set by a <c>basic.return</c>. A returned message gets a confirm, too, but is not stored.</summary>
     private string? _returned;
 
-    /// <param name="channel">A new channel with confirms.</param>
     public TargetQueue(IChannel channel, string name)
     {
         (_channel, _name) = (channel, name);
@@ -51,7 +50,7 @@ internal sealed class TargetQueue : IAsyncDisposable
         _sent.Concat(_refused).OrderByDescending(each => each.Key).Select(each => each.Value);
 
     /// <summary>
-    /// Whether the window has space for a message. A repeated message goes alone: if it fails again, it takes no others along.
+    /// Whether the window has space for a message. A retried message is sent alone, so that no other message fails with it.
     /// </summary>
     public bool HasSpaceFor(TakenMessage message) => _sent.Count == 0
         || (!message.IsRepeated && _sent.Count < SourceQueue.WindowMessages
@@ -72,7 +71,7 @@ internal sealed class TargetQueue : IAsyncDisposable
             _channel.BasicPublishAsync(exchange, message.RoutingKey, mandatory: true, message.Properties, message.Body));
     }
 
-    /// <summary>Returns the next message that the target has confirmed, of the results that have arrived.</summary>
+    /// <summary>Returns the messages whose confirms have arrived, without waiting.</summary>
     public IEnumerable<TakenMessage> TakeConfirmed()
     {
         while (_results.Reader.TryRead(out (ulong Number, bool IsMultiple, string? Refusal) result))

@@ -6,7 +6,6 @@ namespace RaftMQ.Cli.Queues;
 /// </summary>
 internal sealed class Field
 {
-    /// <summary>The word that stands for <c>null</c> on the command line.</summary>
     public const string None = "none";
 
     private readonly Func<OptionResult, JsonNode?> _read;
@@ -40,7 +39,6 @@ internal sealed class Field
         name, OptionOf(name, description, value, mayBeNone),
         given => TextOf(given) is var text && mayBeNone && text == None ? null : text);
 
-    /// <summary>A field that is true or false.</summary>
     public static Field Flag(string name, string description) =>
         new(name, new Option<bool>(OptionNameOf(name)) { Description = description }, given => given.GetValueOrDefault<bool>());
 

@@ -8,14 +8,12 @@ internal static class FieldTable
 {
     public const string QueueTypes = "classic|quorum|stream";
 
-    /// <summary>The type of a new queue.</summary>
     public static Field[] QueueType() =>
     [
         Field.Text("type", "The type, which never changes. The default is that of the virtual host.", QueueTypes),
         Field.Flag("stream", "Short for --type stream: messages stay after they are read."),
     ];
 
-    /// <summary>The settings of a queue.</summary>
     public static Field[] QueueSettings() =>
     [
         .. SettingTable.Rows.Where(row => row.Setting != QueueSetting.DeadLetters).Select(row =>
@@ -31,7 +29,6 @@ internal static class FieldTable
             mayBeNone: true),
     ];
 
-    /// <summary>The settings of an exchange.</summary>
     public static Field[] ExchangeSettings() =>
     [
         Field.Text("type", "How messages are routed.", "direct|fanout|topic|headers|consistent-hash|modulus-hash"),
@@ -58,7 +55,6 @@ internal static class FieldTable
         Field.Text("type", "Its kind, for the consumer.", "NAME"),
     ];
 
-    /// <summary>Adds the options of some fields to a command.</summary>
     public static void AddTo(this Field[] fields, Command command)
     {
         foreach (Field field in fields)

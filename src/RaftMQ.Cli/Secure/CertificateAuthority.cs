@@ -7,7 +7,6 @@ namespace RaftMQ.Cli.Secure;
 /// <param name="Trusted">All trusted authorities of the cluster. There are two while the authority is being replaced.</param>
 internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyList<X509Certificate2> Trusted)
 {
-    /// <summary>How long a new authority is valid.</summary>
     public const int ValidDays = 3_650;
 
     private const int SerialBytes = 16;
@@ -34,7 +33,6 @@ internal sealed record CertificateAuthority(X509Certificate2 Signer, IReadOnlyLi
         return new CertificateAuthority(signer, [signer, .. earlier]);
     }
 
-    /// <summary>The host names and addresses in a certificate.</summary>
     public static IEnumerable<string> HostsOf(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => ip.ToString())));

@@ -73,7 +73,6 @@ internal static class InitCommand
         }
     }
 
-    /// <returns>The password of the administrator.</returns>
     private static string Create(string path, string[][] nodes, int days)
     {
         string unfinished = $"{path}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}.part";

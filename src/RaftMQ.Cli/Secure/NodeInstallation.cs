@@ -82,7 +82,7 @@ internal sealed class NodeInstallation(string root, string? program, Action<stri
                 + "behind NAT set clientListen and peerListen in its node.json";
         }
 
-        // Each step of replacing an authority keeps one of the previous step.
+        // While an authority is replaced, the old and the new files always have one authority in common.
         if (AuthoritiesIn(TlsPath) is [_, ..] trusted && !trusted.Intersect(AuthoritiesIn(node.Folder)).Any())
         {
             yield return $"{node.Folder} has another authority than this node, so it seems to be of another cluster; "

@@ -6,7 +6,6 @@ internal static class SecretFiles
     private const UnixFileMode OwnerFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string Unfinished = ".part";
 
-    /// <summary>Creates a folder and its missing parents.</summary>
     public static void CreateFolder(string folder)
     {
         if (OperatingSystem.IsWindows())

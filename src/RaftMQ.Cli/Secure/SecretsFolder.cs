@@ -18,7 +18,6 @@ internal sealed class SecretsFolder(string path)
 
     public string AuthorityFolder => Path.Combine(path, Authority);
 
-    /// <summary>The folders of all nodes and users.</summary>
     public IEnumerable<string> TlsFolders =>
         new[] { path, Path.Combine(path, Clients) }.Where(Directory.Exists).SelectMany(Directory.GetDirectories)
             .Where(folder => File.Exists(Path.Combine(folder, TlsFiles.CertificateFile))).Order(StringComparer.Ordinal);
@@ -29,7 +28,6 @@ internal sealed class SecretsFolder(string path)
         TlsFiles.ReadFile(folder, TlsFiles.CertificateFile) is { } text
             ? Pem.Certificates(text, Path.Combine(folder, TlsFiles.CertificateFile))[0] : null;
 
-    /// <summary>Writes a certificate, its key and the authorities.</summary>
     public static void WriteCertificate(string folder, X509Certificate2 certificate, CertificateAuthority authority) =>
         SecretFiles.Write(
             folder,

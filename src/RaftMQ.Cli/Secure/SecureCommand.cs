@@ -20,7 +20,6 @@ internal static class SecureCommand
         InitCommand.Build(), IssueCommands.BuildNode(), BuildRemove(), IssueCommands.BuildClient(), AuthorityCommand.Build(),
     };
 
-    /// <summary><c>--secrets DIR</c></summary>
     public static Option<string> Secrets() => new("--secrets")
     {
         Description = "The folder with the authority and all certificates.",
@@ -28,7 +27,6 @@ internal static class SecureCommand
         DefaultValueFactory = _ => "secrets",
     };
 
-    /// <summary><c>--days N</c></summary>
     public static Option<int?> Days() => SharedOptions.Number(
         "--days", $"How many days a certificate is valid. [default: {DefaultDays}]", "N", CertificateAuthority.ValidDays);
 

@@ -4,14 +4,12 @@ namespace RaftMQ.Cli.Terminal;
 /// Asks for confirmation before data is lost. A script cannot confirm interactively, so a script must pass <c>--yes</c>.
 /// </summary>
 /// <param name="terminal">The input of the terminal; null if there is no terminal.</param>
-/// <param name="output">Where the question goes.</param>
 internal sealed class Confirmation(TextReader? terminal, TextWriter output)
 {
     public static Confirmation OfProcess() =>
         new(CommandConsole.IsInputRedirected || CommandConsole.IsErrorRedirected ? null : CommandConsole.In,
             CommandConsole.Error);
 
-    /// <summary><c>--yes</c></summary>
     public static Option<bool> Yes() => new("--yes") { Description = "Do not ask. Required if there is no terminal." };
 
     /// <summary>Asks the user for confirmation, and throws unless the user agrees.</summary>

@@ -17,7 +17,6 @@ internal sealed class Table(params string[] titles)
     public void Add(params IEnumerable<string> cells) => _rows.Add([.. cells.Select(Printable)]);
 
     /// <summary>The lines, without a line break at the end.</summary>
-    /// <param name="isTerminal">Whether the output is a terminal.</param>
     public string Text(bool isTerminal)
     {
         IEnumerable<string[]> rows = titles.Length > 0 ? _rows.Prepend(titles) : _rows;

@@ -22,7 +22,6 @@ internal sealed class PermissionOptions
         Pattern("read", "receive from"),
     ];
 
-    /// <summary>Adds the options to a command.</summary>
     public PermissionOptions(Command command)
     {
         command.Add(_host);

@@ -1,6 +1,5 @@
 namespace RaftMQ.Cli.Users;
 
-/// <summary>The output of <c>raftmq user</c> and <c>raftmq token</c>.</summary>
 internal static class UserText
 {
     /// <summary>One line for each user and virtual host, and one for each topic permission.</summary>
@@ -69,7 +68,6 @@ internal static class UserText
         }
     }
 
-    /// <summary>Prints the result of deleting a user or a token.</summary>
     public static void PrintDeleted(ApiCall call, ApiReply reply, string done)
     {
         reply.Required("it may have been done; look at the list");

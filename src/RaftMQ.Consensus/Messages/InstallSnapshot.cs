@@ -5,9 +5,6 @@ namespace RaftMQ.Consensus.Messages;
 /// If the message has no data and <paramref name="IsLast"/> is false, the message is a heartbeat. A heartbeat asks the follower
 /// at which offset to continue, and never starts a transfer.
 /// </summary>
-/// <param name="From">The leader.</param>
-/// <param name="To">The follower.</param>
-/// <param name="Term">The leader's term.</param>
 /// <param name="Snapshot">
 /// The last entry that the snapshot covers. The leader, the term and the snapshot identify the transfer.
 /// </param>
@@ -37,9 +34,6 @@ public sealed record InstallSnapshot(
 /// The response to <see cref="InstallSnapshot"/>. The follower responds to a heartbeat at once, and to a piece when the piece is
 /// stored.
 /// </summary>
-/// <param name="From">The follower.</param>
-/// <param name="To">The leader.</param>
-/// <param name="Term">The follower's term.</param>
 /// <param name="Snapshot">The snapshot of the request.</param>
 /// <param name="NextOffset">
 /// The number of bytes that the follower has stored, which is the offset of the next piece. 0 if the follower does not know the

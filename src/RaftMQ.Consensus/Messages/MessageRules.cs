@@ -98,7 +98,6 @@ public static class MessageRules
     }
 
     /// <summary>Returns why an entry is invalid, or null if the entry is valid.</summary>
-    /// <param name="understands">The cluster versions that this program supports.</param>
     public static string? Broken(in LogEntry entry, ClusterVersions understands) =>
         entry.Payload.Length > LogEntry.MaxPayloadBytes
             ? $"entry {entry.Position} has a payload of {entry.Payload.Length} bytes; the limit is {LogEntry.MaxPayloadBytes}"

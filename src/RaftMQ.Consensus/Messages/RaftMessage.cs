@@ -1,16 +1,11 @@
 namespace RaftMQ.Consensus.Messages;
 
 /// <summary>A message between two servers. RaftMQ.Transport encodes it.</summary>
-/// <param name="From">The sender.</param>
-/// <param name="To">The receiver.</param>
 /// <param name="Term">The sender's term. A pre-vote has the term of the planned election instead.</param>
 public abstract record RaftMessage(ServerId From, ServerId To, Term Term);
 
 /// <summary>A candidate asks for a vote (§5.2). A pre-vote asks whether the candidate would get the vote (thesis §9.6).</summary>
-/// <param name="From">The candidate.</param>
-/// <param name="To">The voter.</param>
 /// <param name="Term">The term of the election. A pre-vote contains the next term and changes no server's term.</param>
-/// <param name="PreVote">Whether this is a pre-vote.</param>
 /// <param name="LastLog">The last entry of the candidate's log (§5.4.1).</param>
 /// <param name="LeadershipTransfer">
 /// Whether the leader asked for this election. If so, voters may grant their vote although the leader is alive (thesis §3.10,
@@ -21,10 +16,7 @@ public sealed record RequestVote(
     : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="RequestVote"/>.</summary>
-/// <param name="From">The voter.</param>
-/// <param name="To">The candidate.</param>
 /// <param name="Term">The voter's term. A granted pre-vote has the term of the request instead.</param>
-/// <param name="PreVote">Whether the request was a pre-vote.</param>
 /// <param name="Granted">Whether the candidate gets the vote, or would get it.</param>
 public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, bool PreVote, bool Granted)
     : RaftMessage(From, To, Term);
@@ -33,9 +25,6 @@ public sealed record RequestVoteResponse(ServerId From, ServerId To, Term Term, 
 /// The leader replicates entries (§5.3). Without entries this is a heartbeat. The follower checks the previous entry in both
 /// cases.
 /// </summary>
-/// <param name="From">The leader.</param>
-/// <param name="To">The follower.</param>
-/// <param name="Term">The leader's term.</param>
 /// <param name="Previous">The entry before the first of <paramref name="Entries"/>.</param>
 /// <param name="Entries">The entries after <paramref name="Previous"/>, without gaps. There may be none.</param>
 /// <param name="LeaderCommit">The leader's commit index.</param>
@@ -49,9 +38,6 @@ public sealed record AppendEntries(
     : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="AppendEntries"/>.</summary>
-/// <param name="From">The follower.</param>
-/// <param name="To">The leader.</param>
-/// <param name="Term">The follower's term.</param>
 /// <param name="Success">
 /// Whether the follower's log contains the entry that the request names as <see cref="AppendEntries.Previous"/>.
 /// </param>
@@ -74,16 +60,10 @@ public sealed record AppendEntriesResponse(
 /// <summary>
 /// A follower asks the leader for a read index: the index that the follower must apply before it reads (thesis §6.4).
 /// </summary>
-/// <param name="From">The follower.</param>
-/// <param name="To">The leader.</param>
-/// <param name="Term">The follower's term.</param>
 /// <param name="Read">The follower's id for the read. The response echoes the id.</param>
 public sealed record ReadIndexRequest(ServerId From, ServerId To, Term Term, ReadId Read) : RaftMessage(From, To, Term);
 
 /// <summary>The response to <see cref="ReadIndexRequest"/>. The leader responds only after confirming its leadership.</summary>
-/// <param name="From">The leader.</param>
-/// <param name="To">The follower.</param>
-/// <param name="Term">The leader's term.</param>
 /// <param name="Read">The id from the request.</param>
 /// <param name="Index">
 /// The read index. A state that has applied this index contains every write that was confirmed before the request.
@@ -92,27 +72,18 @@ public sealed record ReadIndexResponse(ServerId From, ServerId To, Term Term, Re
     : RaftMessage(From, To, Term);
 
 /// <summary>The leader asks a follower that has all entries to start an election at once (thesis §3.10).</summary>
-/// <param name="From">The leader.</param>
-/// <param name="To">The transfer target.</param>
-/// <param name="Term">The leader's term.</param>
 public sealed record TimeoutNow(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>
 /// The response to <see cref="TimeoutNow"/> from a server that is shutting down. That server starts no election, and the leader
 /// chooses another target.
 /// </summary>
-/// <param name="From">The server that is shutting down.</param>
-/// <param name="To">The leader.</param>
-/// <param name="Term">The term of the request.</param>
 public sealed record TransferRefusal(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>
 /// The response to a leader from a server whose data folder is an old copy (docs/decisions/0004). The server does not vote or
 /// acknowledge until an operator has emptied the folder.
 /// </summary>
-/// <param name="From">The server with the old copy.</param>
-/// <param name="To">The leader.</param>
-/// <param name="Term">The leader's term.</param>
 public sealed record OlderCopyNotice(ServerId From, ServerId To, Term Term) : RaftMessage(From, To, Term);
 
 /// <summary>

@@ -4,7 +4,6 @@ namespace RaftMQ.Server.Configuration;
 /// The configuration file of the assignment: <c>{"addresses":[{"ip":"127.0.0.1","port":8567,"internal_port":8568},…]}</c>.
 /// Unknown keys are ignored, because the files of students often have more keys.
 /// </summary>
-/// <param name="Addresses">All nodes, in the order of their ids.</param>
 /// <param name="StateName">A name for the data of this cluster, derived from the path and the content of the file.</param>
 internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Addresses, string StateName)
 {
@@ -162,14 +161,10 @@ internal sealed record ClassroomConfiguration(IReadOnlyList<ClassroomAddress> Ad
 }
 
 /// <summary>The address of a node in the assignment.</summary>
-/// <param name="Host">A name or an IP address.</param>
-/// <param name="Port">The port for clients.</param>
 /// <param name="InternalPort">The port for the other nodes; null if they also use <paramref name="Port"/>.</param>
 internal sealed record ClassroomAddress(string Host, int Port, int? InternalPort)
 {
-    /// <summary>The address for clients.</summary>
     public HostPort Client => new(Host, Port);
 
-    /// <summary>The address for the other nodes.</summary>
     public HostPort Peer => new(Host, InternalPort ?? Port);
 }

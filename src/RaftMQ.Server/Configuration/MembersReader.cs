@@ -1,6 +1,5 @@
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>The setting <c>members</c>.</summary>
 internal sealed record MembersSetting() : Setting(Settings.Members)
 {
     public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>

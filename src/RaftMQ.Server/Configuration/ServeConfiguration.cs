@@ -8,7 +8,6 @@ namespace RaftMQ.Server.Configuration;
 /// </summary>
 internal sealed record ServeConfiguration
 {
-    /// <summary>The default of <see cref="MaxConnectionsPerAddress"/>.</summary>
     public const int DefaultConnectionsPerAddress = 1_024;
 
     /// <summary>Whether the node has the defaults of the container image; see <see cref="ServeDefaults"/>.</summary>
@@ -91,15 +90,12 @@ internal sealed record ServeConfiguration
     /// </summary>
     public NodeOptions Node { get; init; } = MemoryShares.Node;
 
-    /// <summary>How much memory and disk this node may use.</summary>
     public Budgets Budgets { get; init; } = new();
 
-    /// <summary>The limits for clients.</summary>
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
     public Timeouts Timeouts { get; init; } = new();
 
-    /// <summary>Whether the node records metrics.</summary>
     public bool MetricsEnabled { get; init; } = true;
 
     /// <summary>Whether the node also offers metrics with the names of RabbitMQ; null means only in a container.</summary>
@@ -108,11 +104,9 @@ internal sealed record ServeConfiguration
     /// <summary>This node's own entry in <see cref="Members"/>.</summary>
     public MemberAddresses Self => Members.First(member => member.Id == NodeId);
 
-    /// <summary>Returns a copy of this configuration in which a listener has the given address.</summary>
     public ServeConfiguration With(ListenerKind kind, HostPort address) =>
         this with { Listeners = Listeners.SetItem(kind, address) };
 
-    /// <summary>Returns a copy of this configuration in which a port is not opened.</summary>
     public ServeConfiguration Without(ListenerKind kind) =>
         this with { Listeners = Listeners.Remove(kind), ClosedListeners = ClosedListeners.Add(kind) };
 
@@ -130,10 +124,6 @@ internal sealed record ServeConfiguration
     };
 }
 
-/// <summary>A node and its addresses.</summary>
-/// <param name="Id">The id of the node, 1 or more.</param>
-/// <param name="Client">The address for clients.</param>
-/// <param name="Peer">The address for the other nodes.</param>
 internal sealed record MemberAddresses(long Id, HostPort Client, HostPort Peer);
 
 /// <summary>

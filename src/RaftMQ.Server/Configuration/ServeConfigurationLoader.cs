@@ -1,7 +1,5 @@
 namespace RaftMQ.Server.Configuration;
 
-/// <summary>A valid configuration and its warnings.</summary>
-/// <param name="Warnings">One line for each warning.</param>
 internal sealed record LoadedConfiguration(ServeConfiguration Configuration, IReadOnlyList<string> Warnings);
 
 /// <summary>Reads the configuration file of <c>raftmq serve</c> and the environment variables, and checks the result.</summary>

@@ -5,7 +5,6 @@ namespace RaftMQ.Server.Configuration;
 /// </summary>
 internal static class ServeDefaults
 {
-    /// <summary>The usual port for the other nodes.</summary>
     public const int PeerPort = 7001;
 
     /// <summary>All IPv4 and IPv6 addresses. A machine without IPv6 listens on its IPv4 addresses.</summary>

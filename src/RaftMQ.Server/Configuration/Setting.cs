@@ -4,7 +4,6 @@ namespace RaftMQ.Server.Configuration;
 /// <param name="Key">The path in the file, for example <c>limits.maxQueues</c>.</param>
 internal abstract record Setting(string Key)
 {
-    /// <summary>The prefix of all environment variables of RaftMQ.</summary>
     public const string VariablePrefix = "RAFTMQ_";
 
     /// <summary>The environment variable for this key: <c>RAFTMQ_LIMITS_MAX_QUEUES</c> for <c>limits.maxQueues</c>.</summary>
@@ -18,7 +17,6 @@ internal abstract record Setting(string Key)
     /// <exception cref="FormatException">The value has the wrong type or is out of range.</exception>
     public abstract ServeConfiguration Set(ServeConfiguration configuration, string text);
 
-    /// <summary>The environment variable for a key.</summary>
     public static string VariableOf(string key)
     {
         var name = new StringBuilder(VariablePrefix);
@@ -37,8 +35,6 @@ internal abstract record Setting(string Key)
 }
 
 /// <summary>A setting whose value is a whole number.</summary>
-/// <param name="Get">Reads the value or its default.</param>
-/// <param name="Put">Stores the value.</param>
 internal sealed record NumberSetting(
     string Key, long Min, long Max, Func<ServeConfiguration, long> Get, Func<ServeConfiguration, long, ServeConfiguration> Put)
     : Setting(Key)
@@ -79,7 +75,6 @@ internal sealed record TextSetting(string Key, Func<ServeConfiguration, string, 
 }
 
 /// <summary>A setting whose value is true or false.</summary>
-/// <param name="Put">Stores the value.</param>
 internal sealed record SwitchSetting(string Key, Func<ServeConfiguration, bool, ServeConfiguration> Put) : Setting(Key)
 {
     public override ServeConfiguration Set(ServeConfiguration configuration, JsonElement value) =>

@@ -15,13 +15,10 @@ internal static class Settings
 
     private const int ExampleClientPort = 8080;
 
-    /// <summary>The key of the list of members.</summary>
     public const string Members = "members";
 
-    /// <summary>The key of the data folder.</summary>
     public const string DataFolder = "dataFolder";
 
-    /// <summary>The key of the address for the other nodes.</summary>
     public const string PeerListen = "peerListen";
 
     /// <summary>The value that turns a default off, for example the port for AMQP.</summary>
@@ -62,19 +59,15 @@ internal static class Settings
     /// <summary>The prefix of the keys for the limits of the cluster.</summary>
     public const string LimitPrefix = "limits.";
 
-    /// <summary>The setting of a key, or null.</summary>
     public static Setting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
 
     /// <summary>The key of the addresses that send a PROXY header to the ports of a protocol.</summary>
     public static string BalancersKey(Protocol protocol) => $"proxyProtocol.{protocol.ToString().ToLowerInvariant()}From";
 
-    /// <summary>Reads the client address of a member.</summary>
     public static HostPort ClientAddress(string text) => HostPort.ParseReachable(text, ExampleClientPort);
 
-    /// <summary>Reads the peer address of a member.</summary>
     public static HostPort PeerAddress(string text) => HostPort.ParseReachable(text, ServeDefaults.PeerPort);
 
-    /// <summary>Reads the address of a node of a running cluster.</summary>
     public static Uri Url(string text) =>
         text.Contains('@') ? throw new FormatException(
             "an address must not contain a user or a password, because others can see it; commands take --user NAME and "

@@ -13,7 +13,6 @@ internal sealed class ClientListener : IAsyncDisposable
 
     private ClientListener(WebApplication app, IDisposable refusals) => (_app, _refusals) = (app, refusals);
 
-    /// <summary>The address, with the real port if port 0 was configured.</summary>
     public Uri Address =>
         new(_app.Services.GetRequiredService<IServer>().Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First());
 

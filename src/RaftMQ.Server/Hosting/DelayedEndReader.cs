@@ -4,7 +4,6 @@ namespace RaftMQ.Server.Hosting;
 /// Wraps the input of a connection, and reports the end of the input only after Kestrel has seen all bytes. Otherwise Kestrel
 /// refuses a body whose last bytes arrive together with the end of the input.
 /// </summary>
-/// <param name="input">The input of the transport.</param>
 /// <param name="output">
 /// The output of the same connection. It is notified when Kestrel has processed the bytes that it has read.
 /// </param>

@@ -8,8 +8,6 @@ internal static class FailedEntries
     public const string Guide = "docs/operations/recover-from-a-failed-entry.md";
 
     /// <summary>Writes the stack trace for a bug report, and returns the failure that ends the command.</summary>
-    /// <param name="failure">The exception from applying the entry.</param>
-    /// <param name="advice">What to do next.</param>
     public static CommandFailedException Report(EntryFailedException failure, string advice)
     {
         Console.Error.WriteLine(failure.InnerException);

@@ -10,8 +10,6 @@ internal static partial class FolderWait
 
     /// <summary>Waits until the folder is free, or until the node is asked to stop.</summary>
     /// <param name="files">The data folder. This method does not keep the folder locked.</param>
-    /// <param name="logger">Gets one line about the wait.</param>
-    /// <param name="stop">Ends the wait.</param>
     public static async Task UntilFreeAsync(IFileSystem files, ILogger logger, StopSignal stop)
     {
         bool isLogged = false;

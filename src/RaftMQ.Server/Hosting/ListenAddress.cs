@@ -54,7 +54,6 @@ internal static class ListenAddress
                 + (advice ?? "listen on 127.0.0.1, or accept that with --allow-insecure"));
     }
 
-    /// <summary>Whether a host is a name that has to be looked up.</summary>
     public static bool IsName(string host) =>
         !IPAddress.TryParse(host, out _) && !host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 

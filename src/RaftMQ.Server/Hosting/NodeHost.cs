@@ -146,7 +146,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // The last line is disposed first. A failure of one part does not keep the other parts open.
+        // Disposed in reverse order. A failure of one part does not keep the other parts open.
         await using PeerNetwork network = _network;
         await using RaftNode node = Node;
         using NodeStartup startup = _startup;

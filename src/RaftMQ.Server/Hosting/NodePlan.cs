@@ -7,13 +7,11 @@ internal sealed record NodePlan
 {
     public required NodeOptions Node { get; init; }
 
-    /// <summary>The limits for clients.</summary>
     public HttpOptions Http { get; init; } = MemoryShares.Http;
 
     /// <summary>The ports for clients; <see cref="ListenerKind.Client"/> is first.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }
 
-    /// <summary>The address of the HTTP port that every node has.</summary>
     public IPEndPoint Clients => Listeners[0].Address;
 
     /// <summary>The maximum number of client connections from one remote address.</summary>
@@ -30,10 +28,8 @@ internal sealed record NodePlan
 
     public StartDefinitions Definitions { get; init; } = new();
 
-    /// <summary>The provider of JWTs. Without an issuer there is no provider.</summary>
     public OpenIdSettings OpenId { get; init; } = new();
 
-    /// <summary>Whether the node may use clear text on addresses that other machines can reach.</summary>
     public bool AllowsInsecure { get; init; }
 
     /// <summary>The certificates; null if all ports use clear text.</summary>
@@ -51,7 +47,6 @@ internal sealed record NodePlan
             ? Node.Members.First(member => member.Node == Node.Node).ClientAddress
             : Clients.ToString();
 
-    /// <summary>The warnings about the addresses.</summary>
     public IReadOnlyList<string> ListenWarnings { get; init; } = [];
 
     /// <summary>
@@ -121,6 +116,5 @@ internal sealed record NodePlan
         static OpenPort PortOf(PortUse use, IPEndPoint at, bool usesTls) => new(use, $"{at.Address}", at.Port, usesTls);
     }
 
-    /// <summary>The ports of one protocol.</summary>
     public Listener[] ListenersOf(Protocol protocol) => [.. Listeners.Where(listener => listener.Kind.Protocol == protocol)];
 }

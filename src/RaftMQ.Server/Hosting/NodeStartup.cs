@@ -97,7 +97,8 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
             }
             catch (ProblemException refused)
             {
-                // The file is valid, but the cluster is full or changes. The node must start, because clients can cause both.
+                // The file is valid, but the cluster is full or was changed meanwhile. Clients can cause both, so the node must
+                // start anyway.
                 if (attempt == MaxImports || refused.Problem.Reason.Status == StatusCodes.Status507InsufficientStorage)
                 {
                     LogIncomplete(logger, file, refused.Problem.Text);

@@ -6,7 +6,6 @@ namespace RaftMQ.Server.Hosting;
 /// Wraps the output of a connection, to detect a disconnected client. While a request waits, this writer can send the first bytes
 /// of the response early. These bytes are the same in every response. If the client has closed the connection, the write fails.
 /// </summary>
-/// <param name="output">The output of the transport.</param>
 internal sealed class ProbingWriter(PipeWriter output) : PipeWriter
 {
     private readonly Lock _gate = new();

@@ -2,7 +2,6 @@ namespace RaftMQ.Server.Hosting;
 
 /// <summary>The listen addresses of a node of <c>raftmq serve</c>.</summary>
 /// <param name="Listeners">The ports for clients; <see cref="ListenerKind.Client"/> is first.</param>
-/// <param name="Peers">The address for the other nodes.</param>
 /// <param name="Warning">A warning about these addresses, or null.</param>
 internal sealed record ServeAddresses(IReadOnlyList<Listener> Listeners, IPEndPoint Peers, string? Warning)
 {

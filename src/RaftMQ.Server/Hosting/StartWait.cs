@@ -19,7 +19,6 @@ internal static partial class StartWait
 
     /// <summary>Starts and runs the node. If the obstacle can end by itself, waits and retries.</summary>
     /// <param name="run">Starts and runs the node. Each attempt looks up names again.</param>
-    /// <param name="stop">Ends the wait.</param>
     public static async Task RunAsync(Func<Task> run, ILogger logger, StopSignal stop)
     {
         string? notice = null;

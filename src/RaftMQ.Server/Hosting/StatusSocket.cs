@@ -111,7 +111,6 @@ internal sealed partial class StatusSocket : IDisposable
 }
 
 /// <summary>What a node tells every user of its machine. The status contains no name of a user, virtual host or queue.</summary>
-/// <param name="Version">The version of the program.</param>
 /// <param name="WhyNotReady">Null if <c>/healthz/ready</c> succeeds.</param>
 /// <param name="IsFull">Whether this node has no space for publishes.</param>
 /// <param name="IsClusterFull">Whether the leader refuses publishes for lack of space.</param>
@@ -132,7 +131,6 @@ internal sealed record LocalStatus(
 /// <param name="Address">The IP address that the node listens on.</param>
 internal sealed record LocalListener(string Scheme, string Address, int Port);
 
-/// <summary>Source-generated JSON for <see cref="LocalStatus"/>.</summary>
 [JsonSerializable(typeof(LocalStatus))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 internal sealed partial class LocalStatusJson : JsonSerializerContext;

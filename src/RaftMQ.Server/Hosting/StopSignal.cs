@@ -1,7 +1,6 @@
 namespace RaftMQ.Server.Hosting;
 
 /// <summary>A request to stop the node.</summary>
-/// <param name="Reason">The reason, for the log.</param>
 /// <param name="HandsOver">Whether clients and leadership move to other nodes first.</param>
 internal sealed record StopRequest(string Reason, bool HandsOver);
 
@@ -30,7 +29,6 @@ internal sealed partial class StopSignal
     /// <param name="supervised">
     /// Whether the supervisor handles Ctrl-C and the terminal. If true, the end of standard input stops the node.
     /// </param>
-    /// <param name="logger">Gets a line for each ignored signal.</param>
     public static StopSignal OfProcess(bool supervised, ILogger logger)
     {
         var signal = new StopSignal();

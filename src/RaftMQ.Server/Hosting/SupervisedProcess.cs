@@ -8,7 +8,6 @@ namespace RaftMQ.Server.Hosting;
 /// </summary>
 internal static class SupervisedProcess
 {
-    /// <summary>The option that marks a supervised node.</summary>
     public const string Option = "--supervised";
 
     // Keeps the registrations alive. If the garbage collector removed them, the signals would no longer be ignored.

@@ -1,6 +1,5 @@
 namespace RaftMQ.Server.Logging;
 
-/// <summary>The format of log lines.</summary>
 internal enum LogFormat
 {
     /// <summary>Time, level and message.</summary>

@@ -21,7 +21,6 @@ internal sealed class OutputQueue : TextWriter
     private long _lost;
 
     /// <summary>Starts the thread that writes.</summary>
-    /// <param name="output">Where the lines go.</param>
     /// <param name="formatLoss">Formats the notice about dropped lines as a line of this output.</param>
     public OutputQueue(TextWriter output, Func<string, string> formatLoss)
     {

@@ -10,7 +10,6 @@ namespace RaftMQ.Server.Security;
 /// </summary>
 internal sealed partial class ClientTls(NodeCertificates certificates, ILogger logger)
 {
-    /// <summary>How long a handshake may take.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly LogLimiter _limiter = new();

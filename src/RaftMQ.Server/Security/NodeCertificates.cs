@@ -30,7 +30,6 @@ internal sealed class NodeCertificates : IAsyncDisposable
         _polling = PollAsync();
     }
 
-    /// <summary>The current node certificate.</summary>
     public CertificateSet Node => _node.Current;
 
     /// <summary>The separate certificate of the client ports; null if these ports use the node certificate.</summary>

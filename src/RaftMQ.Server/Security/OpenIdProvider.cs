@@ -20,7 +20,6 @@ internal sealed partial class OpenIdProvider : IOptionsMonitor<JwtBearerOptions>
     private readonly LogLimiter _limiter = new();
 
     /// <param name="settings">Must have an issuer and an audience.</param>
-    /// <param name="logger">Gets the reasons why tokens are refused.</param>
     public OpenIdProvider(OpenIdSettings settings, ILogger logger)
     {
         (_userClaim, _logger) = (settings.UserClaim, logger);

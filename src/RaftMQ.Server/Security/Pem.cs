@@ -40,7 +40,6 @@ internal static class Pem
     public static string Of(params IEnumerable<X509Certificate2> certificates) =>
         string.Concat(certificates.Select(certificate => certificate.ExportCertificatePem() + "\n"));
 
-    /// <summary>The error for a missing file.</summary>
     public static TlsFolderException Missing(string file) =>
         new($"{file} is missing; `raftmq secure init` creates a folder with all files for each node");
 }

@@ -4,8 +4,6 @@ namespace RaftMQ.Server.Telemetry;
 /// The signals that a node exports, according to OpenTelemetry's standard environment variables. This record uses no type of the
 /// SDK, so that a node without an endpoint never loads the SDK.
 /// </summary>
-/// <param name="Metrics">Whether metrics are exported.</param>
-/// <param name="Traces">Whether spans are exported.</param>
 internal sealed record OtlpSettings(bool Metrics, bool Traces)
 {
     /// <summary>Reads the variables; null if nothing is exported.</summary>

@@ -17,7 +17,6 @@ internal sealed class BodyFile(IFileSystem files, LogIndex first, LogIndex last,
 
     public string Name { get; } = BodyFileName.Of(first, last);
 
-    /// <summary>The size of the file in bytes.</summary>
     public long Bytes { get; } = LengthOf(files, BodyFileName.Of(first, last));
 
     public bool Covers(LogIndex index) => First <= index && index <= Last;

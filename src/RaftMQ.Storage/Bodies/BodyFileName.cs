@@ -21,7 +21,6 @@ internal static class BodyFileName
     /// Returns the body files of a folder, ordered by range. Two ranges are either disjoint or nested. If they are nested, the
     /// file with the larger range is valid and has replaced the other file.
     /// </summary>
-    /// <param name="names">The names of all files.</param>
     public static IReadOnlyList<NamedBodies> FindIn(IReadOnlyList<string> names)
     {
         var found = new List<NamedBodies>();
@@ -75,8 +74,6 @@ internal static class BodyFileName
 }
 
 /// <summary>A body file, as far as it is known from the file names in its folder.</summary>
-/// <param name="First">The first entry of the file's range.</param>
-/// <param name="Last">The last entry of the file's range.</param>
 /// <param name="Within">
 /// The name of the file that replaced this file, or null if this file is valid. A replaced file is deleted at startup.
 /// </param>

@@ -47,7 +47,6 @@ internal sealed class BodyFileWriter : IDisposable
     /// <summary>Adds a part of an entry. Parts must be added in ascending order.</summary>
     public void Add(in EntryPart part, ReadOnlySpan<byte> bytes) => _writer.Add(RecordHeader.Of(part), bytes);
 
-    /// <summary>Makes the added parts durable.</summary>
     public void Sync() => _writer.SyncPart();
 
     /// <summary>Writes the final sync mark, syncs the file, and renames the file to its final name.</summary>

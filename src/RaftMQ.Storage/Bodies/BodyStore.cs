@@ -12,7 +12,6 @@ public sealed class BodyStore
 
     private BodyStore(IFileSystem files, WalOptions sizes) => (_files, _sizes) = (files, sizes);
 
-    /// <summary>The number of files.</summary>
     public int FileCount => _bodies.Count;
 
     /// <summary>The size of all files in bytes.</summary>

@@ -18,16 +18,13 @@ public sealed class LiveBodies
     /// <summary>The position of the page that was used last. The next part often belongs to the same page.</summary>
     private int _latest;
 
-    /// <summary>The number of parts.</summary>
     public long Count => _pages.Sum(page => (long)page.Count);
 
     /// <summary>The last part, or null if there is none.</summary>
     public EntryPart? Last => _pages is [.., var page] ? page[page.Count - 1] : null;
 
     /// <summary>Adds a message. Messages may be added in any order, and more than once.</summary>
-    /// <param name="entry">The index of the entry.</param>
     /// <param name="offset">Where the message begins in the payload of the entry.</param>
-    /// <param name="length">The length of the message in bytes.</param>
     public void Add(LogIndex entry, int offset, int length)
     {
         var part = new EntryPart(entry, offset, length);

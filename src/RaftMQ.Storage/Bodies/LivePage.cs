@@ -4,7 +4,6 @@ namespace RaftMQ.Storage.Bodies;
 /// The live parts of consecutive entries (<see cref="LiveBodies"/>), in ascending order. All parts of an entry are in the same
 /// page.
 /// </summary>
-/// <param name="first">The index at which the page begins.</param>
 internal sealed class LivePage(ulong first)
 {
     private LivePart[] _parts = [];

@@ -40,13 +40,10 @@ internal readonly struct LivePart
     /// <summary>Where the part begins in the payload of the entry.</summary>
     public int Offset => (int)(_place & ((1 << UnitBits) - 1)) * UnitBytes;
 
-    /// <summary>The first byte after the part.</summary>
     public int End => ((int)(_place >> (EntryBits + UnitBits)) << (EndBits - 1)) | (_middleEnd << 16) | _lowEnd;
 
-    /// <summary>Whether the two parts are close enough to be merged.</summary>
     public bool IsCloseTo(in LivePart other) =>
         Entry == other.Entry && Math.Max(Offset, other.Offset) - Math.Min(End, other.End) < UnitBytes;
 
-    /// <summary>Returns the smallest part that contains both parts.</summary>
     public LivePart With(in LivePart other) => new(Entry, Math.Min(Offset, other.Offset), Math.Max(End, other.End));
 }

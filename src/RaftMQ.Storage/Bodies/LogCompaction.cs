@@ -18,7 +18,6 @@ public sealed class LogCompaction(
     private IEnumerator<int>? _steps;
     private BodyFileWriter? _writer;
 
-    /// <summary>Whether a compaction is in progress.</summary>
     public bool IsRunning => _steps is not null;
 
     /// <summary>

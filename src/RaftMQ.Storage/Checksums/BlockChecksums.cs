@@ -11,15 +11,18 @@ internal static class BlockChecksums
 {
     public const int BlockBytes = 256;
 
-    /// <summary>The processor computes several independent checksums in the time that one checksum takes.</summary>
+    /// <summary>
+    /// The number of blocks that are processed together. The CRC instruction is pipelined, so several checksums take as long as
+    /// one.
+    /// </summary>
     private const int Lanes = 4;
 
     private const int BlockWords = BlockBytes / sizeof(ulong);
 
-    /// <summary>So much data stays in the processor's first cache.</summary>
+    /// <summary>Data is copied and checksummed in steps of this size, so that it stays in the L1 cache in between.</summary>
     private const int StepBytes = 64 * BlockBytes;
 
-    /// <summary>The size of the checksums of so many bytes. The last block may be shorter than the others.</summary>
+    /// <summary>The size of the checksums for data of this length. The last block may be shorter than the others.</summary>
     public static int BytesFor(int dataBytes) => (dataBytes + BlockBytes - 1) / BlockBytes * sizeof(uint);
 
     /// <summary>Copies data, and writes its checksums directly after the copy.</summary>

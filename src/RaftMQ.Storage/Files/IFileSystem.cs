@@ -74,7 +74,6 @@ public interface IFileSystem
 /// </summary>
 public interface IFile : IDisposable
 {
-    /// <summary>The length of the file.</summary>
     long Length { get; }
 
     /// <summary>Reads bytes into the buffer.</summary>

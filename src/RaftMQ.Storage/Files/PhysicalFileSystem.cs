@@ -4,7 +4,6 @@ using Microsoft.Win32.SafeHandles;
 #pragma warning disable RS0030
 namespace RaftMQ.Storage.Files;
 
-/// <summary>A folder on the disk.</summary>
 public sealed class PhysicalFileSystem : IFileSystem
 {
     private const string LockName = "lock";

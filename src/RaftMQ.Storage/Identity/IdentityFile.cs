@@ -2,7 +2,6 @@ namespace RaftMQ.Storage.Identity;
 
 /// <summary>The node to which a data folder belongs (docs/decisions/0002).</summary>
 /// <param name="Cluster">The cluster, or none if the node belongs to no cluster yet.</param>
-/// <param name="Server">Node and incarnation.</param>
 public readonly record struct ServerIdentity(ClusterId Cluster, ServerId Server)
 {
     /// <summary>

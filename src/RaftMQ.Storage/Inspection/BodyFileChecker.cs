@@ -4,8 +4,6 @@ namespace RaftMQ.Storage.Inspection;
 /// Checks the order of the records in a body file (FORMAT.md). A copy contains parts of entries and ends with a sync mark. A
 /// former segment contains every entry of its range, because a segment with truncated entries is always copied, never renamed.
 /// </summary>
-/// <param name="first">The first entry of the range in the file's name.</param>
-/// <param name="last">The last entry of the range.</param>
 /// <param name="isCopy">Whether the file is a copy of parts of entries, and not a former segment.</param>
 internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy)
 {

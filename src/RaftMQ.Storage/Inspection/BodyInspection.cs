@@ -177,7 +177,6 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     }
 
     /// <summary>A file, as its name and header describe it.</summary>
-    /// <param name="Bytes">The length of the file.</param>
     /// <param name="Header">Null if the header is damaged.</param>
     /// <param name="Flaw">The error in the header, or null.</param>
     private readonly record struct BodyFileHead(NamedBodies Named, long Bytes, SegmentHeader? Header, string? Flaw);

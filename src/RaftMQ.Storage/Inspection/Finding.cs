@@ -14,6 +14,5 @@ public enum FindingKind
 }
 
 /// <summary>A damaged or unexpected place in a data folder.</summary>
-/// <param name="Offset">The offset in the file in bytes.</param>
 /// <param name="What">The description of the problem, as a sentence fragment.</param>
 public sealed record Finding(FindingKind Kind, string File, long Offset, string What);

@@ -32,16 +32,13 @@ public sealed record FolderInspection
     /// <summary>The segments of the log in order.</summary>
     public IReadOnlyList<InspectedSegment> Segments { get; private init; } = [];
 
-    /// <summary>A summary of the log.</summary>
     public InspectedLog Log { get; private init; } = new() { IsWhole = true };
 
-    /// <summary>The snapshots, oldest first.</summary>
     public IReadOnlyList<InspectedSnapshot> Snapshots { get; private init; } = [];
 
     /// <summary>The body files, in the order of their ranges.</summary>
     public IReadOnlyList<InspectedBodyFile> BodyFiles { get; private init; } = [];
 
-    /// <summary>All other files.</summary>
     public IReadOnlyList<InspectedFile> OtherFiles { get; private init; } = [];
 
     /// <summary>All problems that were found, in this order: identity, log, snapshots, body files.</summary>

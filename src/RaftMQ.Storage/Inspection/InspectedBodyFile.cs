@@ -16,7 +16,6 @@ public enum BodyFileKind
 /// <summary>A file with bodies of waiting messages whose log entries were deleted.</summary>
 public sealed record InspectedBodyFile
 {
-    /// <summary>The name of the file.</summary>
     public required string Name { get; init; }
 
     /// <summary>The first entry of the range in the file name.</summary>
@@ -25,16 +24,13 @@ public sealed record InspectedBodyFile
     /// <summary>The last entry of the range in the file name.</summary>
     public required LogIndex Last { get; init; }
 
-    /// <summary>Whether the file is a former segment or a copy.</summary>
     public BodyFileKind Kind { get; init; }
 
-    /// <summary>The length of the file.</summary>
     public long FileBytes { get; init; }
 
     /// <summary>The number of readable entries.</summary>
     public long Entries { get; init; }
 
-    /// <summary>Whether nothing in the file is damaged.</summary>
     public bool IsSound { get; init; }
 
     /// <summary>

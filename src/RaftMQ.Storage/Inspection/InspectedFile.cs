@@ -20,5 +20,4 @@ public enum FileUse
 }
 
 /// <summary>A file that is neither identity, log, snapshot nor body file.</summary>
-/// <param name="Bytes">The length of the file.</param>
 public sealed record InspectedFile(string Name, long Bytes, FileUse Use);

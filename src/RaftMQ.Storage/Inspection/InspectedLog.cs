@@ -6,7 +6,6 @@ public sealed record InspectedLog
     /// <summary>Whether nothing in the log is damaged.</summary>
     public bool IsWhole { get; init; }
 
-    /// <summary>Term and vote.</summary>
     public HardState HardState { get; init; }
 
     /// <summary>
@@ -38,10 +37,8 @@ public sealed record InspectedLog
     /// <summary>The number of entries that were written, by kind. Includes entries that were truncated later.</summary>
     public EntryCounts Written { get; init; }
 
-    /// <summary>The number of truncations.</summary>
     public long Truncations { get; init; }
 
-    /// <summary>The number of truncated entries.</summary>
     public ulong TruncatedEntries { get; init; }
 
     /// <summary>
@@ -54,14 +51,9 @@ public sealed record InspectedLog
 }
 
 /// <summary>The number of entries of each kind.</summary>
-/// <param name="Bootstraps">Bootstrap entries: 1, or 0 if the node belongs to no cluster.</param>
-/// <param name="NoOps">No-op entries, which new leaders append.</param>
-/// <param name="Commands">Commands for the queue engine.</param>
-/// <param name="Memberships">Configurations.</param>
 /// <param name="PayloadBytes">The size of all payloads.</param>
 public readonly record struct EntryCounts(long Bootstraps, long NoOps, long Commands, long Memberships, long PayloadBytes)
 {
-    /// <summary>The number of all entries.</summary>
     public long Total => Bootstraps + NoOps + Commands + Memberships;
 
     internal EntryCounts With(EntryKind kind, int payloadBytes)

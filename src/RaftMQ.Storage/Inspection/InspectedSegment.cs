@@ -3,7 +3,6 @@ namespace RaftMQ.Storage.Inspection;
 /// <summary>A segment of the log.</summary>
 public sealed record InspectedSegment
 {
-    /// <summary>The name of the file.</summary>
     public required string Name { get; init; }
 
     /// <summary>The sequence number in the file name; 1 for the first segment.</summary>
@@ -12,7 +11,6 @@ public sealed record InspectedSegment
     /// <summary>The random segment id. Null if the header is damaged, which makes the whole segment unreadable.</summary>
     public ulong? Id { get; init; }
 
-    /// <summary>The length of the file.</summary>
     public long FileBytes { get; init; }
 
     /// <summary>The offset of the first byte after the last complete record.</summary>

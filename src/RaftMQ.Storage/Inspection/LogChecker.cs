@@ -75,7 +75,6 @@ internal sealed class LogChecker(int indexIntervalBytes)
         return missing;
     }
 
-    /// <param name="oldest">The snapshot that was passed to <see cref="StartAfter"/>.</param>
     public InspectedLog Summary(SnapshotMetadata? oldest)
     {
         LogEntry[] configurations = [.. SnapshotRules.Configurations(_journal.Configurations, oldest)

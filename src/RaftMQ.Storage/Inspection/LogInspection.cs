@@ -250,7 +250,6 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
 
     /// <summary>A segment file, as its name and header describe it.</summary>
     /// <param name="Sequence">The sequence number in the file name.</param>
-    /// <param name="Bytes">The length of the file.</param>
     /// <param name="Header">Null if the header is damaged.</param>
     /// <param name="IsNext">Whether the segment follows the previous segment without a gap.</param>
     /// <param name="Flaws">The errors in the name and the header.</param>

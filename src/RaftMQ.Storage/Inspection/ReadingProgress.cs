@@ -3,7 +3,6 @@ namespace RaftMQ.Storage.Inspection;
 /// <summary>
 /// Reports the progress of an inspection. Only log and body files count, because they contain most of the data.
 /// </summary>
-/// <param name="report">Called from time to time; may be null.</param>
 internal sealed class ReadingProgress(Action<RecoveryProgress>? report)
 {
     private const int BytesBetweenReports = 4 * 1024 * 1024;
@@ -12,10 +11,8 @@ internal sealed class ReadingProgress(Action<RecoveryProgress>? report)
     private long _bytesRead;
     private int _reported;
 
-    /// <summary>Adds the length of a file that will be read.</summary>
     public void Expect(long bytes) => _bytesTotal += bytes;
 
-    /// <summary>Updates the position in the current file.</summary>
     public void ReadUpTo(int offset)
     {
         if (offset - _reported >= BytesBetweenReports)

@@ -9,9 +9,7 @@ internal abstract class FileCheck(string name)
     public abstract bool Exists { get; }
 
     /// <summary>Reads and checks the next part of the file.</summary>
-    /// <param name="file">The open file.</param>
     /// <param name="bytes">The approximate number of bytes to read.</param>
-    /// <param name="read">The number of bytes that were read.</param>
     /// <param name="flaw">The damage that was found, or null.</param>
     /// <returns>Whether there is more to read.</returns>
     public abstract bool Read(IFile file, int bytes, out int read, out Flaw? flaw);
@@ -26,10 +24,8 @@ internal abstract class RecordsCheck(string name, int windowBytes, ReadBuffer bu
     private SegmentHeader? _header;
     private (int End, uint Crc, int UnitStart) _place;
 
-    /// <summary>The type of the last record that was read.</summary>
     protected RecordType LastType { get; private set; }
 
-    /// <summary>The index of the last entry that was read.</summary>
     protected ulong LastIndex { get; private set; }
 
     /// <summary>Returns the error in the header, or null.</summary>

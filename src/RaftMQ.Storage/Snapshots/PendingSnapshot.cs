@@ -11,7 +11,6 @@ internal sealed class PendingSnapshot(IFileSystem files, SnapshotMetadata metada
 
     public SnapshotMetadata Metadata => metadata;
 
-    /// <summary>The number of bytes written so far.</summary>
     public long Bytes => _writer?.Bytes ?? 0;
 
     /// <summary>Writes about <paramref name="bytes"/> more bytes.</summary>

@@ -48,7 +48,6 @@ internal sealed class SnapshotFileReader : IDisposable
 
     public SnapshotMetadata Metadata { get; }
 
-    /// <summary>The size of the file in bytes.</summary>
     public long Bytes => _file.Length;
 
     /// <summary>Returns the chunks of the state in order, each as a new array.</summary>

@@ -32,7 +32,6 @@ internal sealed class SnapshotFileWriter : IDisposable
         }
     }
 
-    /// <summary>The number of bytes written so far.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Writes the next chunk of the state. An empty chunk ends the file.</summary>

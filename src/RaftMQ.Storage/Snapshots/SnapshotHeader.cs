@@ -5,10 +5,8 @@ namespace RaftMQ.Storage.Snapshots;
 /// </summary>
 internal static class SnapshotHeader
 {
-    /// <summary>The format that this program reads and writes.</summary>
     public const uint Version = 1;
 
-    /// <summary>The size of the fixed part of the header, which contains the length of the whole header.</summary>
     public const int FixedBytes = 56;
 
     /// <summary>
@@ -60,7 +58,6 @@ internal static class SnapshotHeader
     }
 
     /// <summary>Returns the length of the header, or null if the data is not a snapshot.</summary>
-    /// <param name="fixedBytes">The first <see cref="FixedBytes"/> bytes of the file.</param>
     public static int? LengthOf(ReadOnlySpan<byte> fixedBytes)
     {
         int length = BinaryPrimitives.ReadInt32LittleEndian(fixedBytes[12..]);
@@ -70,7 +67,6 @@ internal static class SnapshotHeader
     }
 
     /// <summary>Reads a complete header.</summary>
-    /// <param name="bytes">All bytes of the header.</param>
     /// <param name="seed">The header's checksum, on which the checksum of the first chunk depends.</param>
     /// <param name="otherVersion">The version, if the header is valid but has another format.</param>
     /// <returns>Null if the header is damaged or has another format.</returns>

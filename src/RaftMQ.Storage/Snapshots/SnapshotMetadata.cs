@@ -2,13 +2,11 @@ namespace RaftMQ.Storage.Snapshots;
 
 /// <summary>The metadata of a snapshot (§7).</summary>
 /// <param name="Last">The last entry that the snapshot covers. This entry is committed, and durable in this node's log.</param>
-/// <param name="Time">The time of the last entry.</param>
 /// <param name="StateHash">The hash of the state, used to verify the state after reading.</param>
 /// <param name="Configurations">
 /// The bootstrap entry, followed by the configuration in force at <paramref name="Last"/> if that is a different entry.
 /// </param>
 public sealed record SnapshotMetadata(LogPosition Last, LogTime Time, ulong StateHash, IReadOnlyList<LogEntry> Configurations)
 {
-    /// <summary>The maximum number of <see cref="Configurations"/>.</summary>
     public const int MaxConfigurations = 2;
 }

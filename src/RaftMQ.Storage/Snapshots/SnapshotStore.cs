@@ -38,7 +38,6 @@ public sealed class SnapshotStore : IDisposable
     /// </summary>
     public bool IsAlone { get; set; }
 
-    /// <summary>Whether the store has this snapshot.</summary>
     public bool Keeps(LogPosition snapshot) => _complete.Exists(kept => kept.Metadata.Last == snapshot);
 
     /// <summary>The files of the snapshots, oldest first.</summary>
@@ -102,7 +101,6 @@ public sealed class SnapshotStore : IDisposable
         return loaded;
     }
 
-    /// <summary>Whether a snapshot is being written.</summary>
     public bool IsSaving => _pending is not null;
 
     /// <summary>Replaces all snapshots with a snapshot from another node. Cancels a snapshot that is being written.</summary>

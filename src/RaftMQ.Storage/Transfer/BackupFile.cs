@@ -3,15 +3,12 @@ namespace RaftMQ.Storage.Transfer;
 /// <summary>The format of a backup: a short header, then a snapshot with its bodies in the transfer format (FORMAT.md).</summary>
 public static class BackupFile
 {
-    /// <summary>The size of the header in bytes.</summary>
     public const int HeadBytes = 12;
 
-    /// <summary>The format that this program reads and writes.</summary>
     public const uint Version = 3;
 
     private static ReadOnlySpan<byte> Magic => "RAFTMQBK"u8;
 
-    /// <summary>Returns the header.</summary>
     public static byte[] Head()
     {
         byte[] bytes = new byte[HeadBytes];

@@ -11,7 +11,6 @@ internal sealed class FrameParser(FrameParser.Receiver receive)
     private int _heldBytes;
     private uint _lastCrc;
 
-    /// <summary>Handles a frame.</summary>
     internal delegate void Receiver(FrameType type, ReadOnlySpan<byte> payload);
 
     /// <summary>Whether the last piece ended inside a frame.</summary>

@@ -65,7 +65,6 @@ internal static class InstallFiles
         }
     }
 
-    /// <summary>Commits the installation by giving the marker its final name.</summary>
     public static void SetMark(IFileSystem files)
     {
         files.Rename(UnfinishedMark, Mark);

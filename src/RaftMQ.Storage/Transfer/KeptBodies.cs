@@ -10,13 +10,11 @@ public sealed class KeptBodies
     private KeptBodies(LogIndex upTo, IReadOnlyList<ReleasableSegment> segments, IReadOnlyList<(LogIndex, LogIndex)> ranges) =>
         (UpTo, Segments, Ranges) = (upTo, segments, ranges);
 
-    /// <summary>Keeps no file.</summary>
     public static KeptBodies None { get; } = new(LogIndex.Zero, [], []);
 
     /// <summary>The kept files have all needed bodies up to this entry, and no later entry.</summary>
     public LogIndex UpTo { get; }
 
-    /// <summary>The number of segments that become body files.</summary>
     public int SegmentCount => Segments.Count;
 
     /// <summary>The segments that become body files.</summary>

@@ -33,7 +33,6 @@ public static class SnapshotInstallation
     }
 
     /// <summary>Switches both stores to the received files. Call this after <see cref="LogWriter.ReplaceBySnapshot"/>.</summary>
-    /// <param name="sink">The received snapshot.</param>
     /// <param name="snapshots">Afterwards contains only the received snapshot.</param>
     /// <param name="bodies">Afterwards contains only the kept and the received body files.</param>
     /// <param name="kept">The files that have stayed.</param>

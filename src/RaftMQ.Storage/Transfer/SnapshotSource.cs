@@ -29,7 +29,6 @@ public sealed class SnapshotSource : IDisposable
         _name = SnapshotName.Of(snapshot.Index.Value);
     }
 
-    /// <summary>The last entry of the snapshot.</summary>
     public LogPosition Snapshot { get; }
 
     /// <summary>

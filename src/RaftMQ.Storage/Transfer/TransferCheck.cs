@@ -6,10 +6,8 @@ public sealed class TransferCheck
     private readonly FrameParser _parser;
     private long _bodies;
 
-    /// <summary>Creates a check for a new stream.</summary>
     public TransferCheck() => _parser = new FrameParser(Take);
 
-    /// <summary>Whether the end was reached and nothing is missing.</summary>
     public bool IsComplete { get; private set; }
 
     /// <summary>Adds the next piece.</summary>

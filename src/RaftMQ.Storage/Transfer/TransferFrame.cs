@@ -23,7 +23,6 @@ internal enum FrameType : byte
 /// </summary>
 internal static class TransferFrame
 {
-    /// <summary>The size of the header of a frame.</summary>
     public const int HeaderBytes = 9;
 
     /// <summary>
@@ -47,7 +46,6 @@ internal static class TransferFrame
         return bytes;
     }
 
-    /// <summary>Returns a frame with a part of a log entry.</summary>
     public static byte[] Of(in EntryPart part, ReadOnlySpan<byte> content, ref uint lastCrc)
     {
         byte[] bytes = new byte[EntryPartHeaderBytes + content.Length];

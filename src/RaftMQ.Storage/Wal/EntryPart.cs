@@ -3,7 +3,6 @@ namespace RaftMQ.Storage.Wal;
 /// <summary>
 /// A byte range in the payload of a log entry. One entry may contain many messages, and each message is a part.
 /// </summary>
-/// <param name="Entry">The index of the entry.</param>
 /// <param name="Offset">Where the part begins in the payload, in bytes.</param>
 /// <param name="Length">The length in bytes; may be 0.</param>
 public readonly record struct EntryPart(LogIndex Entry, int Offset, int Length)

@@ -9,19 +9,14 @@ public sealed class LogUpdate
     /// <summary>Whether the writer has used a spare segment, which the log should replace soon.</summary>
     public bool HasNewSegment => Changes.Exists(static change => change is SegmentBegun);
 
-    /// <summary>The changes, in order.</summary>
     internal List<LogChange> Changes { get; } = [];
 
-    /// <summary>The remaining space in the current segment, in bytes.</summary>
     internal int BytesLeft { get; set; }
 }
 
-/// <summary>A change of the log.</summary>
 internal abstract record LogChange;
 
 /// <summary>Consecutive entries of one term were written to one segment.</summary>
-/// <param name="Place">The position of the first entry.</param>
-/// <param name="Term">The term of all the entries.</param>
 internal sealed record EntriesWritten(IndexPoint Place, Term Term) : LogChange
 {
     /// <summary>

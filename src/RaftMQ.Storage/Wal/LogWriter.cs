@@ -44,7 +44,6 @@ public sealed class LogWriter : IDisposable
     /// </summary>
     public long PaddingBytes { get; private set; }
 
-    /// <summary>The number of spare segments that are ready for use.</summary>
     public int SpareCount => _spares.Count;
 
     /// <summary>The number of bytes that are left for records in the last segment.</summary>

@@ -54,7 +54,10 @@ internal sealed class PartSearch(IReadOnlyList<EntryPart> wanted, List<ReadOnlyM
         return null;
     }
 
-    /// <summary>Lets the disk read the headers in parallel. <see cref="Locate"/> would wait for one after the other.</summary>
+    /// <summary>
+    /// Prefetches the record headers, so that the disk reads them in parallel. <see cref="Locate"/> alone would read them one by
+    /// one.
+    /// </summary>
     private void AnnounceHeaders(IFile file, Func<LogIndex, IndexPoint?> pointOf)
     {
         (int lastOffset, long bytes) = (0, _bytesRead);

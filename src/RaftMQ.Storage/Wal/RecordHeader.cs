@@ -27,7 +27,6 @@ internal enum RecordType : byte
 /// </summary>
 internal readonly record struct RecordHeader
 {
-    /// <summary>The size of a header in bytes.</summary>
     public const int Size = 56;
 
     private const int HeaderCrcOffset = 4;
@@ -42,7 +41,6 @@ internal readonly record struct RecordHeader
     /// <summary>The checksum of the previous record. The first record of a segment has the segment's seed instead.</summary>
     public uint PreviousCrc { get; init; }
 
-    /// <summary>The length of the payload.</summary>
     public int Length { get; init; }
 
     /// <summary>

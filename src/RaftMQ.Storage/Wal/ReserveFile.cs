@@ -9,7 +9,6 @@ internal sealed class ReserveFile(IFileSystem files, long bytes)
     /// <summary>The name of the file. The file is deleted at startup, together with the spare segments.</summary>
     public const string Name = "reserve.spare";
 
-    /// <summary>Whether the space is reserved.</summary>
     public bool Exists { get; private set; }
 
     /// <summary>Creates the file if there is enough space.</summary>

@@ -9,10 +9,8 @@ namespace RaftMQ.Storage.Wal;
 /// <param name="Previous">The end of the previous segment; all zero for the first.</param>
 internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong Sequence, SegmentEnd Previous)
 {
-    /// <summary>The size of a header in bytes. The rest of its page is empty.</summary>
     public const int Size = 64;
 
-    /// <summary>The format that this program reads and writes.</summary>
     public const uint Version = 1;
 
     private const int CrcOffset = 60;
@@ -49,8 +47,6 @@ internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong 
     }
 
     /// <summary>Reads a header.</summary>
-    /// <param name="bytes">The first bytes of the file.</param>
-    /// <param name="header">The header, if it is valid.</param>
     /// <param name="newerVersion">The version, if the header is valid but has a newer format.</param>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out SegmentHeader header, out uint newerVersion)
     {
@@ -83,7 +79,6 @@ internal readonly record struct SegmentHeader(int SegmentBytes, ulong Id, ulong 
 }
 
 /// <summary>The end of the records in a segment.</summary>
-/// <param name="Id">The id of the segment.</param>
 /// <param name="Offset">The first byte after the last record.</param>
 /// <param name="Crc">The checksum of the last record.</param>
 internal readonly record struct SegmentEnd(ulong Id, int Offset, uint Crc);

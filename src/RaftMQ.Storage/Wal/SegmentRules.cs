@@ -1,7 +1,6 @@
 namespace RaftMQ.Storage.Wal;
 
 /// <summary>A damaged or unexpected place in a file.</summary>
-/// <param name="Offset">The offset in the file.</param>
 /// <param name="What">The description of the problem, as a sentence fragment.</param>
 internal readonly record struct Flaw(long Offset, string What);
 
@@ -40,7 +39,6 @@ internal static class SegmentRules
     }
 
     /// <summary>Reads the header of a segment or body file. Returns null if the header is damaged.</summary>
-    /// <param name="folder">The folder, for error messages.</param>
     /// <exception cref="StorageRefusedException">The file has a newer format.</exception>
     public static SegmentHeader? HeaderOf(IFile file, string name, string folder)
     {

@@ -39,13 +39,11 @@ internal sealed class SegmentWriter : IDisposable
 
     public int Number { get; }
 
-    /// <summary>The offset at which the current write unit begins.</summary>
     public int UnitStart { get; private set; }
 
     /// <summary>The end of the last record, for the header of the next segment.</summary>
     public SegmentEnd End => new(Header.Id, _lastEnd, _lastCrc);
 
-    /// <summary>Whether there is data that was not synced yet.</summary>
     public bool IsDirty => _buffered > 0 || _written > UnitStart;
 
     /// <summary>The remaining space for records in bytes.</summary>

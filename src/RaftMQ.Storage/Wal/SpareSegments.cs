@@ -7,7 +7,9 @@ namespace RaftMQ.Storage.Wal;
 /// </summary>
 internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDisposable
 {
-    /// <summary>How many freed files are kept for reuse while snapshots are small: the log between two snapshots.</summary>
+    /// <summary>
+    /// How many freed files are kept for reuse while snapshots are small. This many segments hold the log between two snapshots.
+    /// </summary>
     private const int UsualMaxFreed = 16;
 
     /// <summary>Freed files are kept only while the disk has this many times their size free.</summary>
@@ -176,7 +178,10 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
         }
     }
 
-    /// <summary>The log between two snapshots grows with the snapshot (docs/decisions/0008), and so does the limit.</summary>
+    /// <summary>
+    /// Whether this many freed files may be kept. Larger snapshots are further apart (docs/decisions/0008), so they raise the
+    /// limit.
+    /// </summary>
     private bool MayKeep(int count) => HasReserve && count <= UsualMaxFreed + (2 * SnapshotBytes / options.SegmentBytes)
         && files.FreeBytes - SnapshotBytes >= (long)FreeSpaceFactor * count * options.SegmentBytes;
 
@@ -192,8 +197,8 @@ internal sealed class SpareSegments(IFileSystem files, WalOptions options) : IDi
     }
 
     /// <summary>
-    /// Linux caches a large write in large units (folios). A later small write makes its whole folio dirty. So the file leaves
-    /// the cache first (measured at 200 messages a second: 25 times fewer dirty bytes).
+    /// Evicts the file from the page cache first. Linux caches a large write in large units (folios), and a later small write
+    /// would make a whole folio dirty. Measured at 200 messages a second: 25 times fewer dirty bytes.
     /// </summary>
     private void MakeReady(SpareSegment spare)
     {

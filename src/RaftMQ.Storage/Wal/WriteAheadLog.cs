@@ -39,7 +39,6 @@ public sealed partial class WriteAheadLog : IDisposable
         Apply(Writer.TakeUpdate());
     }
 
-    /// <summary>The writer of this log.</summary>
     public LogWriter Writer { get; }
 
     /// <summary>How much space is left.</summary>
@@ -81,7 +80,6 @@ public sealed partial class WriteAheadLog : IDisposable
     /// <summary>The index of the first entry in the log, or <see cref="LastIndex"/> plus one if there is none.</summary>
     public LogIndex FirstIndex => _journal.Terms.First;
 
-    /// <summary>The index of the last entry that was written.</summary>
     public LogIndex LastIndex => _journal.Terms.LastIndex;
 
     /// <summary>Whether the log has this entry, durable or not.</summary>

@@ -1,6 +1,5 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>Encodes <see cref="AppendEntries"/> and its response.</summary>
 internal static class AppendEntriesCodec
 {
     public const int ResponseBytes = sizeof(ulong) + 1 + sizeof(ulong) + WireWriter.PositionBytes + sizeof(ulong) + 1;

@@ -1,8 +1,5 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>
-/// Encodes <see cref="BootstrapMessage"/>, which carries the first log entry of a cluster to a member that may have no data yet.
-/// </summary>
 internal static class BootstrapMessageCodec
 {
     public static long Size(BootstrapMessage message) => sizeof(ulong) + (long)EntryCodec.Size(message.Entry);

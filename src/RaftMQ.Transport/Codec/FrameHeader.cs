@@ -3,7 +3,6 @@ using RaftMQ.Storage.Checksums;
 namespace RaftMQ.Transport.Codec;
 
 /// <summary>The first 32 bytes of every frame.</summary>
-/// <param name="BodyBytes">The length of the body.</param>
 /// <param name="Cluster">The sender's cluster at the time of sending, or none.</param>
 internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, ClusterId Cluster)
 {
@@ -16,7 +15,6 @@ internal readonly record struct FrameHeader(int BodyBytes, FrameType Type, Clust
     private const int GroupAt = 12;
     private const int ClusterAt = 16;
 
-    /// <summary>The size of header and body in bytes.</summary>
     public int FrameBytes => Size + BodyBytes;
 
     /// <summary>Writes the header without the checksum. <see cref="Seal"/> adds the checksum when the body is complete.</summary>

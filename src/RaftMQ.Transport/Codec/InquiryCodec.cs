@@ -1,6 +1,5 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>Encodes <see cref="Inquiry"/>.</summary>
 internal static class InquiryCodec
 {
     public static long Size(Inquiry message) => sizeof(ulong) + 1 + sizeof(uint) + (long)message.Body.Length;

@@ -1,6 +1,5 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>Encodes <see cref="InstallSnapshot"/> and its response.</summary>
 internal static class InstallSnapshotCodec
 {
     public const int ResponseBytes =

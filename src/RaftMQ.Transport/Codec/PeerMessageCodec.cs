@@ -7,7 +7,6 @@ internal static class PeerMessageCodec
 {
     private const int AddressBytes = WireWriter.ServerBytes + WireWriter.ServerBytes;
 
-    /// <summary>The frame type of a message.</summary>
     public static FrameType TypeOf(PeerMessage message) => message switch
     {
         RaftPeerMessage { Message: AppendEntries } => FrameType.AppendEntries,

@@ -1,6 +1,5 @@
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>Encodes <see cref="ReadIndexRequest"/> and its response (thesis §6.4).</summary>
 internal static class ReadIndexCodec
 {
     public const int RequestBytes = sizeof(ulong) + sizeof(ulong);

@@ -2,7 +2,6 @@ using RaftMQ.Replica.Requests;
 
 namespace RaftMQ.Transport.Codec;
 
-/// <summary>Encodes <see cref="StatusReport"/>.</summary>
 internal static class StatusReportCodec
 {
     public const int Bytes = (2 * sizeof(ulong)) + 1 + 1 + (2 * sizeof(ulong)) + 1 + 1 + sizeof(ulong) + sizeof(uint);

@@ -39,7 +39,6 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public LogPosition Position() => new(Index(), Term());
 
-    /// <summary>Returns a copy of the next <paramref name="count"/> bytes.</summary>
     public byte[] Bytes(uint count)
     {
         if (count > (uint)_rest.Length)
@@ -52,7 +51,6 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return copy;
     }
 
-    /// <summary>Returns a copy of the remaining bytes.</summary>
     public byte[] Rest() => Bytes((uint)_rest.Length);
 
     /// <summary>Requires that no bytes remain.</summary>

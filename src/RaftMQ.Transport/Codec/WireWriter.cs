@@ -9,7 +9,6 @@ internal ref struct WireWriter(Span<byte> bytes)
 
     private Span<byte> _rest = bytes;
 
-    /// <summary>The number of bytes still to be written.</summary>
     public readonly int Remaining => _rest.Length;
 
     public void Byte(byte value)

@@ -6,10 +6,7 @@ namespace RaftMQ.Transport.Handshakes;
 /// A handshake message: a hello from the connecting node, a welcome from the accepting node, or a refusal from either node.
 /// </summary>
 /// <param name="Type">Hello, Welcome or Refusal.</param>
-/// <param name="Identity">The sender.</param>
-/// <param name="Versions">The cluster versions of the sender.</param>
 /// <param name="Expects">In a hello: the node that the sender expects to reach.</param>
-/// <param name="Reason">In a refusal: the reason.</param>
 /// <param name="Address">In a hello: the sender's own address, as host:port with at most 255 bytes
 /// of UTF-8. May be empty.</param>
 internal readonly record struct HandshakeMessage(

@@ -7,10 +7,6 @@ namespace RaftMQ.Transport.Handshakes;
 internal static class HandshakeRules
 {
     /// <summary>Returns why the connecting node is refused, or None.</summary>
-    /// <param name="self">The identity of this node.</param>
-    /// <param name="versions">The cluster versions of this node.</param>
-    /// <param name="isMember">Whether this node knows the connecting node as a member.</param>
-    /// <param name="hello">The message of the connecting node.</param>
     public static RefusalReason ValidateHello(ServerIdentity self, SpokenVersions versions, bool isMember, HandshakeMessage hello)
     {
         NodeId peer = hello.Identity.Server.Node;
@@ -80,8 +76,6 @@ internal static class HandshakeRules
 
     /// <summary>Returns the cause of a refusal and what to do about it, as the end of a log line.</summary>
     /// <param name="byPeer">True if the peer refused this node, false if this node refused the peer.</param>
-    /// <param name="mine">The cluster versions of this node.</param>
-    /// <param name="theirs">The cluster versions of the peer.</param>
     public static string Advice(RefusalReason reason, bool byPeer, SpokenVersions mine, SpokenVersions theirs) =>
         (reason, byPeer) switch
         {

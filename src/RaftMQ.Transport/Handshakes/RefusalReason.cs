@@ -13,7 +13,6 @@ internal enum RefusalReason : byte
     /// <summary>Both nodes have the same node id.</summary>
     SameNode = 2,
 
-    /// <summary>The other node is not a member.</summary>
     NotAMember = 3,
 
     /// <summary>The connecting node expected to reach a different node.</summary>
@@ -31,6 +30,5 @@ internal enum RefusalReason : byte
     /// <summary>One node's program does not support the other node's cluster version.</summary>
     ClusterVersion = 8,
 
-    /// <summary>A reason that this version does not know.</summary>
     Other = 255,
 }

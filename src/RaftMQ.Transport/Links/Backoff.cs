@@ -13,7 +13,6 @@ internal sealed class Backoff(PeerTimeouts timeouts)
     private TimeSpan _next = timeouts.FirstRedial;
     private long _lastImmediate;
 
-    /// <summary>Returns the wait after a failed attempt.</summary>
     public TimeSpan AfterFailure()
     {
         TimeSpan wait = _next * (1 + (Random.Shared.NextDouble() / 4));
@@ -21,7 +20,6 @@ internal sealed class Backoff(PeerTimeouts timeouts)
         return wait;
     }
 
-    /// <summary>Returns the wait after a lost connection.</summary>
     public TimeSpan AfterLoss()
     {
         if (_lastImmediate != 0 && timeouts.Clock.GetElapsedTime(_lastImmediate) < ImmediateAtMostEvery)

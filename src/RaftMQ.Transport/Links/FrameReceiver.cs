@@ -20,13 +20,11 @@ internal sealed class FrameReceiver(Stream stream, int maxFrameBytes) : IDisposa
     private int _start;
     private int _end;
 
-    /// <summary>The maximum size of a frame that is accepted.</summary>
     public int MaxFrameBytes { get; set; } = maxFrameBytes;
 
     /// <summary>Whether a part of a frame has arrived, and the rest has not.</summary>
     public bool HasPartialFrame => _end > _start;
 
-    /// <summary>The size of the buffer in bytes.</summary>
     public int BufferBytes => _buffer.Length;
 
     /// <summary>Reads at least one byte.</summary>

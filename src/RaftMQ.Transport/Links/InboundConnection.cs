@@ -4,18 +4,14 @@ namespace RaftMQ.Transport.Links;
 internal sealed class InboundConnection(
     LinkContext context, PeerConnection connection, PeerLink link, ServerIdentity self, HandshakeMessage hello)
 {
-    /// <summary>The identity of this node in the handshake.</summary>
     public ServerIdentity Self { get; } = self;
 
-    /// <summary>The identity of the peer in the handshake.</summary>
     public ServerIdentity Peer { get; } = hello.Identity;
 
-    /// <summary>The cluster versions that the peer sent in the handshake.</summary>
     public SpokenVersions PeerVersions { get; } = hello.Versions;
 
     public PeerConnection Connection { get; } = connection;
 
-    /// <summary>The link to which the connection belongs.</summary>
     public PeerLink Link { get; } = link;
 
     /// <summary>Completes after the last message was delivered.</summary>

@@ -16,13 +16,10 @@ internal sealed class OutboundConnection(
     private readonly SendQueue _queue =
         new(context.Options.MaxFrameBytes, context.MaxQueuedBytesPerLink, frame => SendNow(socket, connection.Tls, frame));
 
-    /// <summary>The identity of this node in the handshake.</summary>
     public ServerIdentity Self { get; } = self;
 
-    /// <summary>The identity of the peer in the handshake.</summary>
     public ServerIdentity Peer { get; } = welcome.Identity;
 
-    /// <summary>The cluster versions that the peer sent in the handshake.</summary>
     public SpokenVersions PeerVersions { get; } = welcome.Versions;
 
     public PeerConnection Connection { get; } = connection;
@@ -41,7 +38,6 @@ internal sealed class OutboundConnection(
         return outcome == EnqueueOutcome.Queued;
     }
 
-    /// <summary>Sends until the connection has ended.</summary>
     public async Task RunAsync()
     {
         Task writing = WriteAllAsync();

@@ -104,7 +104,6 @@ internal sealed class PeerLink(LinkContext context, NodeId node, EndPoint addres
         return RefusalReason.None;
     }
 
-    /// <summary>Removes a connection that has ended.</summary>
     public void Closed(OutboundConnection connection)
     {
         lock (_gate)

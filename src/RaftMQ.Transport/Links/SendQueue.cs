@@ -5,7 +5,6 @@ namespace RaftMQ.Transport.Links;
 /// <summary>Passes bytes to the operating system without waiting, and returns how many it accepted.</summary>
 internal delegate int TrySendNow(ReadOnlySpan<byte> bytes);
 
-/// <summary>The result of <see cref="SendQueue.TryEnqueue"/>.</summary>
 internal enum EnqueueOutcome
 {
     /// <summary>The message will be sent unless the connection ends.</summary>
@@ -67,7 +66,6 @@ internal sealed class SendQueue(int maxFrameBytes, long maxQueuedBytes, TrySendN
         }
     }
 
-    /// <summary>Encodes a message at the end of the queue.</summary>
     public EnqueueOutcome TryEnqueue(ClusterId cluster, PeerMessage message)
     {
         long frameBytes = FrameHeader.Size + PeerMessageCodec.BodySize(message);

@@ -7,7 +7,6 @@ namespace RaftMQ.Transport.Tls;
 /// The certificate authorities that are trusted to sign the certificates of nodes and users. The system's trust store is never
 /// used. No certificates or revocation lists are downloaded, because a certificate could make this node contact any address.
 /// </summary>
-/// <param name="certificates">The certificates of the authorities.</param>
 public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 {
     /// <summary>The extended key usage of a TLS server (RFC 5280, section 4.2.1.12).</summary>
@@ -18,7 +17,6 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
 
     private const string CommonName = "2.5.4.3";
 
-    /// <summary>The certificates of the authorities.</summary>
     public IReadOnlyList<X509Certificate2> Certificates { get; } = [.. certificates];
 
     /// <summary>The common name of a certificate; null if it has none or several.</summary>

@@ -8,7 +8,6 @@ internal sealed partial record ErlangTerm(string? Text, ErlangTerm[] Items)
 {
     private const int MaxDepth = 32;
 
-    /// <summary>The pairs <c>{key, value}</c> of a list.</summary>
     public IEnumerable<(string Key, ErlangTerm Value)> Pairs =>
         Items.Where(item => item.Items is [{ Text: not null }, _]).Select(item => (item.Items[0].Text!, item.Items[1]));
 

@@ -6,7 +6,6 @@ namespace RaftMQ.Server.Configuration.RabbitMq;
 /// </summary>
 internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> environment, ICollection<string> warnings)
 {
-    /// <summary>The prefix of RabbitMQ's environment variables.</summary>
     public const string VariablePrefix = "RABBITMQ_";
 
     private const int MaxFileBytes = 1024 * 1024;
@@ -26,10 +25,10 @@ internal sealed partial class RabbitMqKeys(IReadOnlyDictionary<string, string> e
     private readonly HashSet<string> _takenVariables = [];
     private int _files;
 
-    /// <summary>The keys that nobody has taken, with their values.</summary>
+    /// <summary>The keys that no setting has read, with their values.</summary>
     public IEnumerable<KeyValuePair<string, string>> OtherKeys => _keys;
 
-    /// <summary>The variables that are not empty and that nobody has taken, with their values.</summary>
+    /// <summary>The variables that are not empty and that no setting has read, with their values.</summary>
     public IEnumerable<KeyValuePair<string, string>> OtherVariables => environment
         .Where(variable => variable.Key.StartsWith(VariablePrefix, StringComparison.Ordinal) && variable.Value.Length > 0)
         .Where(variable => !_takenVariables.Contains(variable.Key)).OrderBy(variable => variable.Key, StringComparer.Ordinal);

@@ -62,7 +62,7 @@ internal sealed partial class RabbitMqSettings(RabbitMqKeys keys, ICollection<st
         };
     }
 
-    /// <summary>Adds a warning for each group of what nobody has applied.</summary>
+    /// <summary>Adds a warning for each group of keys and variables that were not applied.</summary>
     public void ReportIgnored()
     {
         ILookup<bool, string> variables = keys.OtherVariables.ToLookup(AsksForSecurity, variable => variable.Key);
