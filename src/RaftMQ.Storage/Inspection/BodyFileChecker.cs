@@ -32,12 +32,14 @@ internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy
     /// <returns>Why the record is out of order, or null.</returns>
     public string? Add(in RecordHeader record)
     {
-        string? error =
-            _isMarked ? "a record follows the mark at the end of the file"
-            : isCopy && record.Type is not (RecordType.Part or RecordType.SyncedMark) ? "a copy contains only parts of entries"
-            : !isCopy && record.Type == RecordType.Part ? "a former segment contains only whole entries"
-            : record.Type is RecordType.Entry or RecordType.Part ? AddEntry(record)
-            : null;
+        string? error = record.Type switch
+        {
+            _ when _isMarked => "a record follows the mark at the end of the file",
+            not (RecordType.Part or RecordType.SyncedMark) when isCopy => "a copy contains only parts of entries",
+            RecordType.Part when !isCopy => "a former segment contains only whole entries",
+            RecordType.Entry or RecordType.Part => AddEntry(record),
+            _ => null,
+        };
         _isMarked |= isCopy && record.Type == RecordType.SyncedMark;
         return error;
     }
@@ -50,11 +52,13 @@ internal sealed class BodyFileChecker(LogIndex first, LogIndex last, bool isCopy
         bool follows = isSame
             ? record.PartOffset >= _lastEnd
             : index > _last && (isCopy || _isPositionUnknown || index == _last.Next);
-        string? error =
-            !isWithin ? $"entry {index} is outside the range in the file's name"
-            : follows ? null
-            : isSame ? $"two parts of entry {index} overlap or are in the wrong order"
-            : $"entry {index} does not follow entry {_last}";
+        string? error = (isWithin, follows) switch
+        {
+            (false, _) => $"entry {index} is outside the range in the file's name",
+            (_, true) => null,
+            _ when isSame => $"two parts of entry {index} overlap or are in the wrong order",
+            _ => $"entry {index} does not follow entry {_last}",
+        };
         Entries += isSame ? 0 : 1;
         (_last, _lastEnd, _isPositionUnknown) = (index, record.PartOffset + record.Length, false);
         return error;

@@ -141,23 +141,19 @@ internal sealed class BodyInspection(IFileSystem files, WalOptions options, Read
     private bool SkipDamage(in BodyFileHead head, SegmentReader reader, BodyFileChecker checker)
     {
         int end = reader.End;
-        bool goesOn = reader.TryFind(Page.AlignRecord(end), out int offset, out RecordHeader next);
-        string? what =
-            goesOn ? $"a record is damaged; records can be read again from offset {offset} on"
-            : reader.HasRemainsAfterEnd ? "invalid data follows"
-            : checker.EndError ?? ValidateLength(head, end);
-        if (what is not null)
+        if (reader.SkipDamage() is { } next)
+        {
+            Report(head.Named, new Flaw(end, $"a record is damaged; records can be read again from offset {next} on"));
+            checker.MarkPositionUnknown();
+            return true;
+        }
+
+        if ((reader.HasRemainsAfterEnd ? "invalid data follows" : checker.EndError ?? ValidateLength(head, end)) is { } what)
         {
             Report(head.Named, new Flaw(end, what));
         }
 
-        if (goesOn)
-        {
-            checker.MarkPositionUnknown();
-            reader.Seek(offset, next.PreviousCrc, next.UnitStart);
-        }
-
-        return goesOn;
+        return false;
     }
 
     /// <summary>

@@ -138,12 +138,13 @@ public sealed record FolderInspection
         using IFile file = files.Open(name);
         bool isUnfinished = name.EndsWith(".tmp", StringComparison.Ordinal)
             || name.StartsWith(InstallFiles.Prefix, StringComparison.Ordinal);
-        FileUse use =
-            DataFolder.IsAside(name) ? FileUse.SetAside
-            : name == ReserveFile.Name ? FileUse.Reserve
-            : SpareSegments.IsSpare(name) ? FileUse.Spare
-            : isUnfinished ? FileUse.Temporary
-            : FileUse.Unknown;
+        FileUse use = name switch
+        {
+            _ when DataFolder.IsAside(name) => FileUse.SetAside,
+            ReserveFile.Name => FileUse.Reserve,
+            _ when SpareSegments.IsSpare(name) => FileUse.Spare,
+            _ => isUnfinished ? FileUse.Temporary : FileUse.Unknown,
+        };
         return new InspectedFile(name, file.Length, use);
     }
 

@@ -1,48 +1,28 @@
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>
-/// Reads a log with the same rules as recovery, but changes nothing. Recovery stops at the first damage. The inspection finds all
-/// damage, because it skips to the next record whose own checksums are valid.
+/// Reads a log as recovery does, but changes nothing. Recovery stops at the first damage. The inspection finds all damage,
+/// because it skips to the next record whose own checksums are valid.
 /// </summary>
 internal sealed class LogInspection(IFileSystem files, WalOptions options, IJournalVisitor? visitor, ReadingProgress progress)
+    : LogWalker(files, options, progress)
 {
-    private readonly LogChecker _checker = new(options.IndexIntervalBytes);
-    private readonly List<SegmentFile> _files = [];
     private readonly List<InspectedSegment> _segments = [];
     private readonly List<Finding> _findings = [];
+    private readonly Dictionary<string, long> _fileBytes = [];
     private (long Records, LogIndex? First, LogIndex? Last) _counts;
+    private EntryCounts _written;
+    private long _truncations;
+    private ulong _truncatedEntries;
+    private long _entriesAfterDamage;
+    private bool _endsWithMark;
 
     public IReadOnlyList<InspectedSegment> Segments => _segments;
 
     public IReadOnlyList<Finding> Findings => _findings;
 
-    public Journal Journal => _checker.Journal;
-
     /// <summary>Whether the first segments were deleted.</summary>
-    public bool HasDeletedSegments => _files.Count > 0 && _files[0].Sequence > 1;
-
-    /// <summary>
-    /// Reads the headers of all segments first, so that a newer format is noticed before anything else is read.
-    /// </summary>
-    /// <exception cref="StorageRefusedException">A segment has a newer format.</exception>
-    public void ReadHeaders()
-    {
-        string[] names = [.. files.List().Where(SegmentName.IsSegment)];
-        ulong expected = names.Length == 0 ? 1 : SegmentName.SequenceOf(names[0])!.Value;
-        if (expected > 1)
-        {
-            _checker.MarkFirstSegmentsDeleted();
-        }
-
-        foreach (string name in names)
-        {
-            ulong sequence = SegmentName.SequenceOf(name)!.Value;
-            SegmentFile segment = ReadHeader(name, sequence, expected);
-            _files.Add(segment);
-            progress.Expect(segment.Header?.SegmentBytes ?? 0);
-            expected = sequence + 1;
-        }
-    }
+    public bool HasDeletedSegments => SegmentFiles is [{ Sequence: > 1 }, ..];
 
     /// <summary>Reads the whole log.</summary>
     /// <param name="oldest">
@@ -50,209 +30,168 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
     /// </param>
     public InspectedLog Run(SnapshotMetadata? oldest)
     {
-        for (int i = 0; i < _files.Count; i++)
+        for (int i = 0; i < SegmentFiles.Count; i++)
         {
             Inspect(i);
         }
 
-        if (_checker.StartAfter(oldest) is { } missing)
+        // The start of a damaged log is uncertain, because a truncation after the damage could change it.
+        if (!Order.IsBroken && SnapshotRules.MissingBefore(Journal, oldest) is { } missing)
         {
-            _findings.Add(new Finding(FindingKind.Damage, _files[0].Name, 0, missing));
+            _findings.Add(new Finding(FindingKind.Damage, SegmentFiles[0].Name, 0, missing));
         }
 
-        return _checker.Summary(oldest);
+        Journal.StartAfter(oldest?.Last.Index ?? LogIndex.Zero);
+        return Summary(oldest);
     }
 
-    private SegmentFile ReadHeader(string name, ulong sequence, ulong expected)
+    protected override SegmentFile ReadHeader(SegmentFile segment)
     {
-        var flaws = new List<Flaw>();
-        SegmentHeader? header = null;
-        long bytes = 0;
-        if (sequence > expected)
-        {
-            string which = sequence == expected + 1
-                ? $"segment {expected} of the log is"
-                : $"segments {expected} to {sequence - 1} of the log are";
-            flaws.Add(new Flaw(0, $"{which} missing"));
-        }
-
         try
         {
-            using (IFile file = files.Open(name))
+            using (IFile file = Files.Open(segment.Name))
             {
-                bytes = file.Length;
+                _fileBytes[segment.Name] = file.Length;
                 file.Evict();
             }
 
-            if (SegmentRules.ReadHeader(files, name, sequence, out header) is { } flaw)
-            {
-                flaws.Add(flaw);
-            }
+            return base.ReadHeader(segment);
         }
         catch (IOException error)
         {
-            flaws.Add(new Flaw(0, $"the file cannot be read: {error.Message}"));
-        }
-
-        return new SegmentFile(name, sequence, bytes, header, IsNext: sequence == expected, flaws);
-    }
-
-    private void Inspect(int number)
-    {
-        SegmentFile segment = _files[number];
-        bool isCutOff = !segment.IsNext || segment.Header is null;
-        if (isCutOff)
-        {
-            _checker.MarkPositionUnknown();
-        }
-
-        foreach (Flaw flaw in segment.Flaws)
-        {
-            Report(FindingKind.Damage, segment.Name, flaw);
-        }
-
-        if (segment.Header is { } header)
-        {
-            Read(segment, header, number + 1 < _files.Count ? _files[number + 1] : null);
-        }
-        else
-        {
-            _segments.Add(new InspectedSegment { Name = segment.Name, Sequence = segment.Sequence, FileBytes = segment.Bytes });
+            return segment with { Flaw = new Flaw(0, $"the file cannot be read: {error.Message}") };
         }
     }
 
-    private void Read(SegmentFile segment, SegmentHeader header, SegmentFile? next)
+    protected override void OnDamage(SegmentFile segment, in Flaw flaw) => Report(FindingKind.Damage, segment, flaw);
+
+    protected override bool TrySkip(SegmentFile segment, in Flaw flaw, SegmentReader reader)
     {
-        int end = 0;
+        int? next = reader.SkipDamage();
+        Order.MarkRecordsLost();
+        string what = next is null ? flaw.What : $"{flaw.What}; records can be read again from offset {next} on";
+        OnDamage(segment, flaw with { What = what });
+        return next is not null;
+    }
+
+    protected override string? ValidatePayload(in RecordHeader record, ReadOnlySpan<byte> payload) =>
+        (record.Type, (EntryKind)record.Kind) switch
+        {
+            (not RecordType.Entry, _) or (_, EntryKind.NoOp or EntryKind.Command) => null,
+            (_, EntryKind.Bootstrap or EntryKind.Membership) =>
+                ConfigurationReader.Validate(new LogIndex(record.Index), (EntryKind)record.Kind, payload.ToArray()),
+            _ => $"entry {record.Index} has the unknown kind {record.Kind}",
+        };
+
+    protected override void OnRecord(in RecordHeader record, ReadOnlySpan<byte> payload)
+    {
+        var index = new LogIndex(record.Index);
+        _counts.Records++;
+        _endsWithMark = record.Type == RecordType.SyncedMark;
+        if (record.Type == RecordType.Entry)
+        {
+            (_counts.First, _counts.Last) = (_counts.First ?? index, index);
+            _written = Order.IsBroken ? _written : _written.With((EntryKind)record.Kind, payload.Length);
+            _entriesAfterDamage += Order.IsBroken ? 1 : 0;
+            if (visitor?.Wants(index) == true)
+            {
+                visitor.Entry(record.AsEntry(payload));
+            }
+        }
+        else if (record.Type == RecordType.Truncation)
+        {
+            CountTruncation(index);
+            visitor?.Truncation(index);
+        }
+    }
+
+    protected override void OnEndOfLog(SegmentFile segment, IFile file, SegmentReader reader)
+    {
+        if (reader.HasRemainsAfterEnd)
+        {
+            Report(FindingKind.TornTail, segment, new(reader.End, "a write that a crash interrupted; the next start removes it"));
+        }
+    }
+
+    private void Inspect(int position)
+    {
+        SegmentFile segment = SegmentFiles[position];
+        if (segment.Gap is not null || segment.Header is null)
+        {
+            Order.MarkRecordsLost();
+        }
+
+        foreach (Flaw flaw in new[] { segment.Gap, segment.Flaw }.OfType<Flaw>())
+        {
+            OnDamage(segment, flaw);
+        }
+
         _counts = default;
         try
         {
-            using IFile file = files.Open(segment.Name);
-            var reader = new SegmentReader(file, header, options.ReadWindowBytes);
-            do
+            if (segment.Header is not null)
             {
-                ReadRecords(segment.Name, reader);
-                end = reader.End;
-            }
-            while (SkipDamage(segment.Name, reader, ValidateEnd(reader, header, next)));
-
-            if (next is null && reader.HasRemainsAfterEnd)
-            {
-                Report(
-                    FindingKind.TornTail, segment.Name,
-                    new Flaw(reader.End, "a write that a crash interrupted; the next start removes it"));
+                ReadRecords(position);
             }
         }
         catch (IOException error)
         {
-            _checker.MarkPositionUnknown();
-            Report(FindingKind.Damage, segment.Name, new Flaw(end, $"the file cannot be read: {error.Message}"));
+            Order.MarkRecordsLost();
+            OnDamage(segment, new Flaw(segment.End, $"the file cannot be read: {error.Message}"));
         }
 
         _segments.Add(new InspectedSegment
         {
             Name = segment.Name,
             Sequence = segment.Sequence,
-            FileBytes = segment.Bytes,
-            Id = header.Id,
-            UsedBytes = end,
+            FileBytes = _fileBytes.GetValueOrDefault(segment.Name),
+            Id = segment.Header?.Id,
+            UsedBytes = segment.End,
             Records = _counts.Records,
             FirstIndex = _counts.First,
             LastIndex = _counts.Last,
         });
-        progress.EndFile(header.SegmentBytes);
     }
 
-    /// <summary>Reads valid records until there are no more.</summary>
-    private void ReadRecords(string name, SegmentReader reader)
+    /// <summary>Entries before the start of this log do not count as truncated: they did not count as written.</summary>
+    private void CountTruncation(LogIndex from)
     {
-        while (reader.TryNext(out RecordHeader record, out ReadOnlySpan<byte> payload))
+        if (!Order.IsBroken)
         {
-            if (_checker.Add(record, payload) is { } error)
-            {
-                Report(FindingKind.Damage, name, new Flaw(reader.RecordOffset, error));
-            }
-
-            Show(record, payload);
-            _counts.Records++;
-            if (record.Type == RecordType.Entry)
-            {
-                _counts.Last = new(record.Index);
-                _counts.First ??= _counts.Last;
-            }
-
-            progress.ReadUpTo(reader.End);
+            LogIndex first = LogIndex.Max(from, Journal.Terms.First);
+            _truncations++;
+            _truncatedEntries += Journal.Last is { } last && first <= last.Index ? last.Index.Value - first.Value + 1 : 0;
         }
     }
 
-    /// <summary>After damage, skips to the next record whose own checksums are valid.</summary>
-    /// <returns>False if there is no damage, or no valid record follows.</returns>
-    private bool SkipDamage(string name, SegmentReader reader, Flaw? flaw)
+    private InspectedLog Summary(SnapshotMetadata? oldest)
     {
-        if (flaw is not { } damage)
+        LogEntry[] configurations = [.. SnapshotRules.Configurations(Journal.Configurations, oldest)
+            .Where(entry => ConfigurationReader.Validate(entry.Index, entry.Kind, entry.Payload) is null)];
+        IReadOnlyList<TermRange> ranges = Journal.Terms.Ranges;
+        return new InspectedLog
         {
-            return false;
-        }
-
-        bool goesOn = reader.TryFind(Page.AlignRecord(reader.End), out int offset, out RecordHeader header);
-        _checker.MarkPositionUnknown();
-        string what = goesOn ? $"{damage.What}; records can be read again from offset {offset} on" : damage.What;
-        Report(FindingKind.Damage, name, damage with { What = what });
-        if (goesOn)
-        {
-            reader.Seek(offset, header.PreviousCrc, header.UnitStart);
-        }
-
-        return goesOn;
+            IsWhole = !Order.IsBroken,
+            HardState = Journal.HardState,
+            BeginsAfter = Journal.Terms.First.Previous,
+            First = ranges.Count > 0 ? new LogPosition(ranges[0].First, ranges[0].Term) : LogPosition.Zero,
+            Last = ranges.Count > 0 ? new LogPosition(Journal.Terms.LastIndex, Journal.Terms.LastTerm) : LogPosition.Zero,
+            LastTime = new LogTime(Math.Max(Journal.LastTime.Milliseconds, oldest?.Time.Milliseconds ?? 0)),
+            Cluster = ConfigurationReader.ClusterOf(configurations),
+            Membership = configurations is [.., var last] ? ConfigurationReader.MembersOf(last.Kind, last.Payload) : null,
+            MembershipIndex = configurations is [.., var current] ? current.Index : LogIndex.Zero,
+            Written = _written,
+            Truncations = _truncations,
+            TruncatedEntries = _truncatedEntries,
+            EndsWithMark = _endsWithMark && !Order.IsBroken,
+            EntriesAfterDamage = _entriesAfterDamage,
+        };
     }
 
-    private static Flaw? ValidateEnd(SegmentReader reader, in SegmentHeader header, SegmentFile? next)
+    private void Report(FindingKind kind, SegmentFile segment, in Flaw flaw)
     {
-        if (next is null)
-        {
-            return SegmentRules.ValidateEnd(reader, header, null);
-        }
-
-        bool isStated = next.Value is { IsNext: true, Header: not null };
-        if (isStated)
-        {
-            return SegmentRules.ValidateEnd(reader, header, next.Value.Header!.Value.Previous);
-        }
-
-        // The header of the next segment normally states where this segment ends, but that header is missing or damaged. Only the
-        // last segment may end with an incomplete write, so the remains of a record are damage.
-        return reader.End == Page.Bytes || reader.HasRemainsAfterEnd ? new Flaw(reader.End, "invalid data follows") : null;
-    }
-
-    private void Show(in RecordHeader record, ReadOnlySpan<byte> payload)
-    {
-        if (visitor is null)
-        {
-            return;
-        }
-
-        if (record.Type == RecordType.Entry && visitor.Wants(new(record.Index)))
-        {
-            visitor.Entry(record.AsEntry(payload));
-        }
-        else if (record.Type == RecordType.Truncation)
-        {
-            visitor.Truncation(new(record.Index));
-        }
-    }
-
-    private void Report(FindingKind kind, string name, in Flaw flaw)
-    {
-        var finding = new Finding(kind, name, flaw.Offset, flaw.What);
+        var finding = new Finding(kind, segment.Name, flaw.Offset, flaw.What);
         _findings.Add(finding);
         visitor?.Damage(finding);
     }
-
-    /// <summary>A segment file, as its name and header describe it.</summary>
-    /// <param name="Sequence">The sequence number in the file name.</param>
-    /// <param name="Header">Null if the header is damaged.</param>
-    /// <param name="IsNext">Whether the segment follows the previous segment without a gap.</param>
-    /// <param name="Flaws">The errors in the name and the header.</param>
-    private readonly record struct SegmentFile(
-        string Name, ulong Sequence, long Bytes, SegmentHeader? Header, bool IsNext, List<Flaw> Flaws);
 }

@@ -64,7 +64,27 @@ internal sealed class Journal(int indexIntervalBytes)
         LastTime = time;
     }
 
-    /// <summary>Adds an entry that is stored at <paramref name="place"/>.</summary>
+    /// <summary>Applies a valid record that is stored at <paramref name="place"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void Replay(in RecordHeader record, ReadOnlySpan<byte> payload, in IndexPoint place)
+    {
+        switch (record.Type)
+        {
+            case RecordType.Entry:
+                // Only configurations stay in memory, so no other payload is copied.
+                Append(record.AsEntry(record.IsConfiguration ? payload : default), place);
+                break;
+            case RecordType.Truncation:
+                TruncateFrom(new LogIndex(record.Index), place.Segment);
+                break;
+            case RecordType.HardState:
+                Set(record.AsHardState());
+                break;
+            default:
+                break;
+        }
+    }
+
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Append(in LogEntry entry, in IndexPoint place)
     {

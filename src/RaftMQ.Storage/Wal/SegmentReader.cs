@@ -69,7 +69,7 @@ internal sealed class SegmentReader
         // Each unit of a write starts on a new page. So if data follows the last valid record on the same page, the crash
         // interrupted the unit of that record, not the next unit.
         bool doesLastUnitContinue = IsLastPageUsed;
-        while (TryFind(offset, out offset, out RecordHeader header))
+        while (TryFind(offset, isWhole: true, out offset, out RecordHeader header))
         {
             bool isOfIncompleteUnit = header.UnitStart == LastUnitStart
                 || (header.UnitStart == nextUnit && offset > nextUnit && !doesLastUnitContinue);
@@ -87,13 +87,19 @@ internal sealed class SegmentReader
     }
 
     /// <summary>
-    /// Finds the next record whose own checksums are valid. Does not check that the record contains the checksum of the previous
-    /// record.
+    /// Skips damage: moves to the next record whose own checksums are valid, whatever record it follows. Returns the offset of
+    /// that record, or null if there is none.
     /// </summary>
-    /// <param name="from">The aligned offset at which the search begins.</param>
-    /// <param name="offset">The offset of the record.</param>
-    public bool TryFind(int from, out int offset, out RecordHeader header) =>
-        TryFind(from, isWhole: true, out offset, out header);
+    public int? SkipDamage()
+    {
+        if (!TryFind(Page.AlignRecord(End), isWhole: true, out int offset, out RecordHeader header))
+        {
+            return null;
+        }
+
+        Seek(offset, header.PreviousCrc, header.UnitStart);
+        return offset;
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private bool TryFind(int from, bool isWhole, out int offset, out RecordHeader header)

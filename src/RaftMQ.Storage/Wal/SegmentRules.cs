@@ -4,28 +4,22 @@ namespace RaftMQ.Storage.Wal;
 /// <param name="What">The description of the problem, as a sentence fragment.</param>
 internal readonly record struct Flaw(long Offset, string What);
 
-/// <summary>The rules for a valid segment file (FORMAT.md), shared by recovery and inspection.</summary>
+/// <summary>The rules for a valid segment file (FORMAT.md), shared by the log walker and by scrubbing.</summary>
 internal static class SegmentRules
 {
     /// <summary>Reads and checks the header of a segment file.</summary>
-    /// <param name="expected">The expected sequence number.</param>
     /// <param name="header">Null if the header is damaged.</param>
     /// <returns>The error in the file, or null.</returns>
     /// <exception cref="StorageRefusedException">The segment has a newer format.</exception>
-    public static Flaw? ReadHeader(IFileSystem files, string name, ulong expected, out SegmentHeader? header)
+    public static Flaw? ReadHeader(IFile file, string name, string folder, out SegmentHeader? header)
     {
-        using IFile file = files.Open(name);
-        header = HeaderOf(file, name, files.Description);
+        header = HeaderOf(file, name, folder);
         if (header is not { } whole)
         {
             return new Flaw(0, "the header of the segment is damaged");
         }
 
-        if (SegmentName.SequenceOf(name) != expected)
-        {
-            return new Flaw(0, $"segment {expected} of the log is missing");
-        }
-
+        ulong expected = SegmentName.SequenceOf(name)!.Value;
         if (whole.Sequence != expected)
         {
             return new Flaw(0, $"the header says segment {whole.Sequence}, so segment {expected} of the log is missing");

@@ -55,8 +55,8 @@ internal sealed class Folder
     {
         foreach (string name in Disk.List().Where(SegmentName.IsSegment))
         {
-            SegmentRules.ReadHeader(Disk, name, SegmentName.SequenceOf(name)!.Value, out SegmentHeader? header);
-            var reader = new SegmentReader(Disk.Open(name), header!.Value, 4_096);
+            IFile file = Disk.Open(name);
+            var reader = new SegmentReader(file, SegmentRules.HeaderOf(file, name, Disk.Description)!.Value, 4_096);
             int before = reader.End;
             while (reader.TryNext(out RecordHeader record, out _))
             {

@@ -1,8 +1,6 @@
-namespace RaftMQ.Storage.Inspection;
+namespace RaftMQ.Storage.Wal;
 
-/// <summary>
-/// Reports the progress of an inspection. Only log and body files count, because they contain most of the data.
-/// </summary>
+/// <summary>Reports the progress of a long read. Only log and body files count: they contain most of the data.</summary>
 internal sealed class ReadingProgress(Action<RecoveryProgress>? report)
 {
     private const int BytesBetweenReports = 4 * 1024 * 1024;
