@@ -96,13 +96,17 @@ internal static class CommandLine
     {
         Command command = parsed.CommandResult.Command;
         string name = NameOf(command);
-        string[] missing = [.. Missing(parsed)];
-        string wrong = Empty(parsed) is { } empty ? $"{empty} is empty: was a variable not set?"
-            : (UnknownOption(parsed) ?? parsed.UnmatchedTokens.FirstOrDefault()) is { } unknown ? Unknown(command, name, unknown)
-            : command.Action is null && command.Subcommands.Count > 0
-                ? $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}"
-            : missing.Length > 0 ? $"{Plural.List(missing, "and")} {(missing.Length == 1 ? "is" : "are")} missing"
-            : parsed.Errors[0].Message.TrimEnd('.');
+        string? unknown = UnknownOption(parsed) ?? parsed.UnmatchedTokens.FirstOrDefault();
+        string wrong = Missing(parsed).ToArray() switch
+        {
+            _ when Empty(parsed) is { } empty => $"{empty} is empty: was a variable not set?",
+            _ when unknown is not null => Unknown(command, name, unknown),
+            _ when command.Action is null && command.Subcommands.Count > 0 =>
+                $"a command is missing: {Plural.List(command.Subcommands.Select(each => each.Name), "or")}",
+            [] => parsed.Errors[0].Message.TrimEnd('.'),
+            [var only] => $"{only} is missing",
+            var missing => $"{Plural.List(missing, "and")} are missing",
+        };
 
         // A misplaced URL may have a password.
         return $"{Regex.Replace(wrong, @"(?<=://)\S*@", "")}; see `{name} --help`";

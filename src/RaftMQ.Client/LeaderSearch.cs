@@ -173,12 +173,14 @@ internal sealed class LeaderSearch(ApiClient api, IReadOnlyList<Uri> nodes, Acti
         throw new CommandFailedException(ExitCode.ClusterRefused, problem);
     }
 
-    private FoundNode WithUnreachedLeader(FoundNode found, Dictionary<Uri, string> failures) =>
-        found.Leader is null ? found
-        : _refusals.TryGetValue(found.Leader, out CommandFailedException? refused)
-            ? found with { Unreached = refused.Message, ExitCode = refused.ExitCode }
-        : failures.TryGetValue(found.Leader, out string? why) ? found with { Unreached = $"{why}; {AdviceFor(found.Report)}" }
-        : found;
+    private FoundNode WithUnreachedLeader(FoundNode found, Dictionary<Uri, string> failures) => found.Leader switch
+    {
+        { } leader when _refusals.TryGetValue(leader, out CommandFailedException? refused) =>
+            found with { Unreached = refused.Message, ExitCode = refused.ExitCode },
+        { } leader when failures.TryGetValue(leader, out string? why) =>
+            found with { Unreached = $"{why}; {AdviceFor(found.Report)}" },
+        _ => found,
+    };
 
     /// <summary>
     /// Returns the advice for a leader that cannot be reached. Trying another member does not help: the user must correct the

@@ -61,13 +61,15 @@ internal sealed class DroppedRequests
         }
 
         RequestResult result = results.Requests[request.Place];
-        return result.Refusal != Refusal.None ? JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString())
-            : result.IsDuplicate ? null
-            : request.Kind == OperationKind.Publish && result.Published.QueueCount == 0 ? "no-route"
-            : request.Kind == OperationKind.Settle
-                && results.Settled.Take(result.Settled.Receipts).Any(settled => settled != SettleResult.Done)
-                ? "a receipt does not match"
-            : null;
+        return request.Kind switch
+        {
+            _ when result.Refusal != Refusal.None => JsonNamingPolicy.KebabCaseLower.ConvertName(result.Refusal.ToString()),
+            _ when result.IsDuplicate => null,
+            OperationKind.Publish when result.Published.QueueCount == 0 => "no-route",
+            OperationKind.Settle when results.Settled.Take(result.Settled.Receipts).Any(each => each != SettleResult.Done) =>
+                "a receipt does not match",
+            _ => null,
+        };
     }
 
     /// <summary>

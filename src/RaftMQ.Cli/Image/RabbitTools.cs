@@ -52,11 +52,14 @@ internal static class RabbitTools
     public static async Task RunAsync(string[] words, Func<string, string?> variable, TextWriter output)
     {
         var call = ToolCall.Parse(words);
-        string text = call.Program == "rabbitmq-plugins" ? Plugins.Run(call)
-            : call.Command == "help" ? $"{Supported()}. For everything else, see `raftmq --help`."
-            : HealthChecks.Has(call.Command) && call.Program != "rabbitmqadmin" ? await HealthChecks.RunAsync(call, variable)
-            : throw new CommandFailedException(
-                ExitCode.Configuration, $"this is RaftMQ, which has no `{call.Program} {call.Command}`; {Advice(call)}");
+        string text = call switch
+        {
+            { Program: "rabbitmq-plugins" } => Plugins.Run(call),
+            { Command: "help" } => $"{Supported()}. For everything else, see `raftmq --help`.",
+            { Program: not "rabbitmqadmin" } when HealthChecks.Has(call.Command) => await HealthChecks.RunAsync(call, variable),
+            _ => throw new CommandFailedException(
+                ExitCode.Configuration, $"this is RaftMQ, which has no `{call.Program} {call.Command}`; {Advice(call)}"),
+        };
         if (text.Length > 0)
         {
             await output.WriteLineAsync(text);

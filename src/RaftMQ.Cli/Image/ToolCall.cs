@@ -52,10 +52,12 @@ internal sealed record ToolCall(string Program, string Command, string[] Argumen
 
             string[] parts = words[at].Split('=', 2);
             string name = _longNames.GetValueOrDefault(parts[0], parts[0]);
-            options[name] = parts.Length == 2 ? parts[1]
-                : !_withValue.Contains(name) ? ""
-                : ++at < words.Length ? words[at]
-                : throw Wrong($"the value of {name} is missing");
+            options[name] = parts switch
+            {
+                [_, var value] => value,
+                _ when !_withValue.Contains(name) => "",
+                _ => ++at < words.Length ? words[at] : throw Wrong($"the value of {name} is missing"),
+            };
         }
 
         string command = options.ContainsKey("--help") ? "help"

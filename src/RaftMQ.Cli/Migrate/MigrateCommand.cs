@@ -84,20 +84,30 @@ internal sealed class MigrateCommand
     private MigrationOptions OptionsOf(ParseResult arguments, string? hostOfSource, string? hostOfTarget)
     {
         string? host = arguments.GetValue(_host) ?? hostOfSource;
-        return (hostOfSource ?? host) != host
-            ? throw Wrong($"--from names the virtual host '{hostOfSource}', and --vhost '{host}'; omit one")
-            : host is null && hostOfTarget is not null
-                ? throw Wrong("--to names a virtual host, and --from does not; add --vhost NAME")
-            : arguments.GetValue(_dryRun) && arguments.GetValue(_follow) ? throw Wrong("--dry-run moves nothing; omit --follow")
-            : new MigrationOptions
-            {
-                VirtualHost = host,
-                TargetHost = hostOfTarget,
-                Queues = (arguments.GetValue(_queues) ?? []).ToHashSet(),
-                IsDryRun = arguments.GetValue(_dryRun),
-                SkipsUnsupported = arguments.GetValue(_skip),
-                Follows = arguments.GetValue(_follow),
-            };
+        if ((hostOfSource ?? host) != host)
+        {
+            throw Wrong($"--from names the virtual host '{hostOfSource}', and --vhost '{host}'; omit one");
+        }
+
+        if (host is null && hostOfTarget is not null)
+        {
+            throw Wrong("--to names a virtual host, and --from does not; add --vhost NAME");
+        }
+
+        if (arguments.GetValue(_dryRun) && arguments.GetValue(_follow))
+        {
+            throw Wrong("--dry-run moves nothing; omit --follow");
+        }
+
+        return new MigrationOptions
+        {
+            VirtualHost = host,
+            TargetHost = hostOfTarget,
+            Queues = (arguments.GetValue(_queues) ?? []).ToHashSet(),
+            IsDryRun = arguments.GetValue(_dryRun),
+            SkipsUnsupported = arguments.GetValue(_skip),
+            Follows = arguments.GetValue(_follow),
+        };
     }
 
     /// <summary>The options that name one broker.</summary>

@@ -336,14 +336,25 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             _deduplicationIds.Clear();
         }
 
-        return message.Body.Length > context.MaxMessageBytes ? TooLarge()
-            : texts.Any(text => text?.Contains('\uFFFD') == true)
-                ? "a property of a message is not UTF-8, and would change; move such messages with a shovel"
-            : headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] })
-                ? "a message has a header CC or BCC that is not a list, which AMQP does not allow"
-            : Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
-                && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}")
-                ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
+        if (message.Body.Length > context.MaxMessageBytes)
+        {
+            return TooLarge();
+        }
+
+        if (texts.Any(text => text?.Contains('\uFFFD') == true))
+        {
+            return "a property of a message is not UTF-8, and would change; move such messages with a shovel";
+        }
+
+        if (headers.Any(header => header is { Key: "CC" or "BCC", Value: not System.Collections.IList or byte[] }))
+        {
+            return "a message has a header CC or BCC that is not a list, which AMQP does not allow";
+        }
+
+        bool isDuplicate = Deduplicates && headers.TryGetValue("x-deduplication-header", out object? id)
+            && !_deduplicationIds.Add(id is byte[] text ? Convert.ToBase64String(text) : $"{id}");
+        return isDuplicate
+            ? "messages have the same deduplication id, and the target would drop one; repeat the command after its window"
             : null;
     }
 

@@ -82,10 +82,13 @@ internal sealed class RemoteBroker(BrokerAddress address) : IAsyncDisposable
         }
 
         CommandFailedException? clear = failures.Find(failure => failure.ExitCode != ExitCode.ClusterRefused);
-        string advice = clear?.ExitCode == ExitCode.Configuration ? ""
-            : address.HttpUrls.Count == 0 ? $"; if the management API is elsewhere, add {address.Option} http://HOST:PORT"
-            : address.AmqpUrls.Count == 0 && Cluster.Length > 0 ? $"; if AMQP is elsewhere, add {address.Option} amqp://HOST:PORT"
-            : "";
+        string advice = address switch
+        {
+            _ when clear?.ExitCode == ExitCode.Configuration => "",
+            { HttpUrls.Count: 0 } => $"; if the management API is elsewhere, add {address.Option} http://HOST:PORT",
+            { AmqpUrls.Count: 0 } when Cluster.Length > 0 => $"; if AMQP is elsewhere, add {address.Option} amqp://HOST:PORT",
+            _ => "",
+        };
         string why = (clear?.Message ?? string.Join("; ", failures.Select(failure => failure.Message).Distinct()))
             .Replace(" or RAFTMQ_CA", "", StringComparison.Ordinal)
             .Replace("--ca", $"{address.Option}-ca", StringComparison.Ordinal)

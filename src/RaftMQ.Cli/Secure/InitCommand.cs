@@ -59,14 +59,18 @@ internal static class InitCommand
     private static void Validate(string path, string[][] nodes, string? passwordFile)
     {
         var secrets = new SecretsFolder(path);
-        string? problem = Path.Exists(path)
-            ? $"{path} exists, and its keys are never replaced; add a node with `raftmq secure node`, or use --secrets DIR"
-            : nodes.GroupBy(hosts => secrets.NodeFolder(hosts[0])).FirstOrDefault(same => same.Count() > 1) is { } twice
-                ? $"two nodes have the first name {twice.First()[0]}; give each its own, for example node1 node2 node3"
-            : passwordFile is null && CommandConsole.IsOutputRedirected
-                ? "the password of admin is shown only on a terminal, and the output is redirected; use --password-file FILE"
-            : Path.Exists(passwordFile) ? $"{passwordFile} exists, and is never replaced; name a new file with --password-file"
-            : null;
+        string? twice = nodes.GroupBy(hosts => secrets.NodeFolder(hosts[0])).FirstOrDefault(same => same.Count() > 1)?.First()[0];
+        string? problem = passwordFile switch
+        {
+            _ when Path.Exists(path) =>
+                $"{path} exists, and its keys are never replaced; add a node with `raftmq secure node`, or use --secrets DIR",
+            _ when twice is not null =>
+                $"two nodes have the first name {twice}; give each its own, for example node1 node2 node3",
+            null when CommandConsole.IsOutputRedirected =>
+                "the password of admin is shown only on a terminal, and the output is redirected; use --password-file FILE",
+            { } file when Path.Exists(file) => $"{file} exists, and is never replaced; name a new file with --password-file",
+            _ => null,
+        };
         if (problem is not null)
         {
             throw new CommandFailedException(ExitCode.Configuration, problem);

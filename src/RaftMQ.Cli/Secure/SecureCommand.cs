@@ -35,12 +35,15 @@ internal static class SecureCommand
     public static string[] HostsOf(string node)
     {
         string[] hosts = node.ToLowerInvariant().Split(',');
-        string? problem = hosts.Length > MaxHosts ? $"a node has at most {MaxHosts} names; use a wildcard, such as *.example.com"
-            : Array.Find(hosts, host => !IsHost(host)) is { } wrong
-                ? $"\"{wrong}\" is not a host name or IP address; write a node as mq1.example.com,10.0.0.11, without a port"
-            : hosts[0] is SecretsFolder.Authority or SecretsFolder.Clients
-                ? $"the folder \"{hosts[0]}\" has another purpose; put another name of that node first"
-            : null;
+        string? problem = hosts switch
+        {
+            { Length: > MaxHosts } => $"a node has at most {MaxHosts} names; use a wildcard, such as *.example.com",
+            _ when Array.Find(hosts, host => !IsHost(host)) is { } wrong =>
+                $"\"{wrong}\" is not a host name or IP address; write a node as mq1.example.com,10.0.0.11, without a port",
+            [SecretsFolder.Authority or SecretsFolder.Clients, ..] =>
+                $"the folder \"{hosts[0]}\" has another purpose; put another name of that node first",
+            _ => null,
+        };
         return problem is null ? hosts : throw new CommandFailedException(ExitCode.Configuration, problem);
     }
 

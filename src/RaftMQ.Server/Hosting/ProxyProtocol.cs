@@ -105,10 +105,18 @@ internal sealed partial class ProxyProtocol(IReadOnlyList<IPNetwork> balancers, 
     private static int Parse(ReadOnlySpan<byte> bytes, out IPEndPoint? client)
     {
         client = null;
-        return bytes.StartsWith(LineSignature) ? ParseLine(bytes, out client)
-            : bytes.StartsWith(BinarySignature) ? ParseBinary(bytes, out client)
-            : LineSignature.StartsWith(bytes) || BinarySignature.StartsWith(bytes) ? 0
-            : throw new FormatException("it does not begin with a PROXY header");
+        if (bytes.StartsWith(LineSignature))
+        {
+            return ParseLine(bytes, out client);
+        }
+
+        if (bytes.StartsWith(BinarySignature))
+        {
+            return ParseBinary(bytes, out client);
+        }
+
+        bool isIncomplete = LineSignature.StartsWith(bytes) || BinarySignature.StartsWith(bytes);
+        return isIncomplete ? 0 : throw new FormatException("it does not begin with a PROXY header");
     }
 
     private static int ParseLine(ReadOnlySpan<byte> bytes, out IPEndPoint? client)

@@ -52,10 +52,13 @@ internal sealed class PeerTls(PeerCertificates certificates)
 
     private bool IsNode(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        string? problem = certificate is not X509Certificate2 shown ? "is missing"
-            : (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != 0 ? TrustedAuthorities.ProblemOf(chain)
-            : TrustedAuthorities.NameOf(shown) != certificates.NodeName ? $"does not have the common name {certificates.NodeName}"
-            : null;
+        string? problem = (certificate as X509Certificate2) switch
+        {
+            null => "is missing",
+            _ when (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != 0 => TrustedAuthorities.ProblemOf(chain),
+            var shown when TrustedAuthorities.NameOf(shown) == certificates.NodeName => null,
+            _ => $"does not have the common name {certificates.NodeName}",
+        };
         _problem = problem is null ? null
             : $"its certificate {problem}; if it is a node, give it a certificate from `raftmq secure node`, "
                 + "and give all nodes the same ca.crt";

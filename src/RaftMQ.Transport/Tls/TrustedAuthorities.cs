@@ -32,10 +32,13 @@ public sealed class TrustedAuthorities(X509Certificate2Collection certificates)
             .Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         const X509ChainStatusFlags Foreign =
             X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.NotSignatureValid;
-        return (flags & Foreign) != 0 ? "is not signed by an authority in ca.crt"
-            : flags.HasFlag(X509ChainStatusFlags.NotTimeValid) ? "or its authority has expired or is not valid yet"
-            : flags.HasFlag(X509ChainStatusFlags.NotValidForUsage) ? "does not have the right extended key usage"
-            : $"is invalid ({flags})";
+        return flags switch
+        {
+            _ when (flags & Foreign) != 0 => "is not signed by an authority in ca.crt",
+            _ when flags.HasFlag(X509ChainStatusFlags.NotTimeValid) => "or its authority has expired or is not valid yet",
+            _ when flags.HasFlag(X509ChainStatusFlags.NotValidForUsage) => "does not have the right extended key usage",
+            _ => $"is invalid ({flags})",
+        };
     }
 
     /// <summary>Returns the rules by which a certificate is checked.</summary>
