@@ -1,7 +1,7 @@
 namespace RaftMQ.Queues.Operations;
 
 /// <summary>
-/// Stops or resumes the deliveries of a queue. The pause is no setting, so that the declarations of clients still match.
+/// Stops or resumes the deliveries of a queue. The pause is no setting, so that exported definitions do not have it.
 /// </summary>
 public readonly record struct PauseQueue(QueueName Queue, bool IsPaused) : IOperation<PauseQueue>
 {
