@@ -1,5 +1,6 @@
 using RaftMQ.Consensus;
 using RaftMQ.Simulation.Disk;
+using RaftMQ.Storage.Files;
 using RaftMQ.Storage.Identity;
 using RaftMQ.Storage.Inspection;
 using RaftMQ.Storage.Snapshots;
