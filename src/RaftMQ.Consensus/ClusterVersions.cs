@@ -34,6 +34,5 @@ public readonly record struct ClusterVersions(int Oldest, int Newest)
         _ => null,
     };
 
-    /// <inheritdoc/>
     public override string ToString() => Oldest == Newest ? $"version {Newest}" : $"versions {Oldest} to {Newest}";
 }

@@ -25,7 +25,6 @@ public enum EntryKind : byte
 /// </summary>
 public readonly record struct LogTime(long Milliseconds)
 {
-    /// <inheritdoc/>
     public override string ToString() => Milliseconds.ToString(System.Globalization.CultureInfo.InvariantCulture);
 }
 

@@ -22,10 +22,8 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 
     public static LogIndex Max(LogIndex a, LogIndex b) => a > b ? a : b;
 
-    /// <inheritdoc/>
     public int CompareTo(LogIndex other) => Value.CompareTo(other.Value);
 
-    /// <inheritdoc/>
     public override string ToString() => Value.ToString(System.Globalization.CultureInfo.InvariantCulture);
 
     public static bool operator <(LogIndex a, LogIndex b) => a.Value < b.Value;

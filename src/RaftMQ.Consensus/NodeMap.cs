@@ -11,7 +11,6 @@ public sealed class NodeMap<T> : IReadOnlyCollection<T>
     private readonly List<NodeId> _nodes = [];
     private readonly List<T> _values = [];
 
-    /// <inheritdoc/>
     public int Count => _nodes.Count;
 
     public T this[NodeId node]

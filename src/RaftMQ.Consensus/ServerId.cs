@@ -5,10 +5,8 @@ namespace RaftMQ.Consensus;
 /// <summary>The id of a node, 1 or more, chosen by the operator. The id stays the same when the node gets a new disk.</summary>
 public readonly record struct NodeId(uint Value) : IComparable<NodeId>
 {
-    /// <inheritdoc/>
     public int CompareTo(NodeId other) => Value.CompareTo(other.Value);
 
-    /// <inheritdoc/>
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 

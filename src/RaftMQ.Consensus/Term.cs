@@ -8,10 +8,8 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
 
     public Term Next => new(Value + 1);
 
-    /// <inheritdoc/>
     public int CompareTo(Term other) => Value.CompareTo(other.Value);
 
-    /// <inheritdoc/>
     public override string ToString() => Value.ToString(System.Globalization.CultureInfo.InvariantCulture);
 
     public static bool operator <(Term a, Term b) => a.Value < b.Value;

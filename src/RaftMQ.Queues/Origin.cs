@@ -187,10 +187,8 @@ public sealed class Origin : IEquatable<Origin>
     public bool Equals(Origin? other) =>
         ReferenceEquals(this, other) || (other is not null && Encoded.Span.SequenceEqual(other.Encoded.Span));
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Origin);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => KeyedHash.Of(Encoded.Span);
 
     private static Origin Encode(

@@ -15,10 +15,8 @@ public sealed class VirtualHostList : IReadOnlyList<VirtualHostInfo>
     /// <summary>The list of a node that has no state yet.</summary>
     public static VirtualHostList Empty { get; } = new([]);
 
-    /// <inheritdoc/>
     public int Count => _hosts.Length;
 
-    /// <inheritdoc/>
     public VirtualHostInfo this[int index] => _hosts[index];
 
     public VirtualHostInfo? Find(uint id)
@@ -27,7 +25,6 @@ public sealed class VirtualHostList : IReadOnlyList<VirtualHostInfo>
         return places.TryGetValue(id, out int found) ? _hosts[found] : null;
     }
 
-    /// <inheritdoc/>
     public IEnumerator<VirtualHostInfo> GetEnumerator() => _hosts.AsEnumerable().GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();

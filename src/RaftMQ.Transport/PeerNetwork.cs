@@ -88,7 +88,6 @@ public sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <inheritdoc/>
     public void Start(ServerIdentity self, SpokenVersions versions, IPeerEvents events)
     {
         Bind();
@@ -104,7 +103,6 @@ public sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <inheritdoc/>
     public void SetPeers(IReadOnlyDictionary<NodeId, string> peers)
     {
         lock (_gate)
@@ -117,7 +115,6 @@ public sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <inheritdoc/>
     public void Identify(ServerIdentity self)
     {
         Running? running = _running;
@@ -129,7 +126,6 @@ public sealed class PeerNetwork : IPeerNetwork
         }
     }
 
-    /// <inheritdoc/>
     public void SetVersions(SpokenVersions versions)
     {
         Running? running = _running;
@@ -137,7 +133,6 @@ public sealed class PeerNetwork : IPeerNetwork
         running.Context.Versions = versions;
     }
 
-    /// <inheritdoc/>
     public bool TrySend(PeerMessage message) =>
         _running is { } running
         && running.Context.Links.TryGetValue(message.To.Node, out PeerLink? link)

@@ -35,13 +35,10 @@ public sealed class ResourceLimits : IEquatable<ResourceLimits>
         new(Copy(_values.Where(pair => !change._values.ContainsKey(pair.Key)).Concat(change._values)
             .Where(pair => pair.Value is not null)));
 
-    /// <inheritdoc/>
     public bool Equals(ResourceLimits? other) => other is not null && _values.SequenceEqual(other._values);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as ResourceLimits);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => _values.Count;
 
     /// <summary>For example <c>maxQueues=10, maxBytes=none</c>.</summary>

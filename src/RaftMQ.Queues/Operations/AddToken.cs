@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Adds a token. If there is no space for it, the expired tokens are removed first.</summary>
 public readonly record struct AddToken(Token Token) : IOperation<AddToken>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.AddToken;
 
     static OperationTraits IOperation<AddToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

@@ -15,7 +15,6 @@ public readonly record struct AdvanceTime : IOperation<AdvanceTime>
     /// <summary>A step for the <see cref="LogCalendar"/>; null unless the wall clocks have changed.</summary>
     public ClockStep? Step { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.AdvanceTime;
 
     static OperationTraits IOperation<AdvanceTime>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);

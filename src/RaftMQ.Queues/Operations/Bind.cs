@@ -26,7 +26,6 @@ public readonly record struct Bind(uint VirtualHost, Utf8Text Exchange, Utf8Text
     /// <summary>The number of words in the routing key plus the number of arguments. Each part takes extra memory.</summary>
     public int Parts => PartsOf(RoutingKey, Arguments);
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Bind;
 
     static OperationTraits IOperation<Bind>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);

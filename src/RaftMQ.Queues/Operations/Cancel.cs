@@ -6,7 +6,6 @@ namespace RaftMQ.Queues.Operations;
 /// settled.</param>
 public readonly record struct Cancel(uint Consumer, bool ReturnHeld) : IOperation<Cancel>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Cancel;
 
     static OperationTraits IOperation<Cancel>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);

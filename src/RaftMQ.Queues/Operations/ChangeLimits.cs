@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct ChangeLimits(LimitChanges Changes) : IOperation<ChangeLimits>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeLimits;
 
     static OperationTraits IOperation<ChangeLimits>.Traits => new(Placement.InRunOrAlone, KeyedResult: null, IsAudited: true);

@@ -7,7 +7,6 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct ChangeMessage(
     QueueName Queue, MessageHandle Handle, MessageAction Action, Utf8Text Target = default) : IOperation<ChangeMessage>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeMessage;
 
     static OperationTraits IOperation<ChangeMessage>.Traits =>

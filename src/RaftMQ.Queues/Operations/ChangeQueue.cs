@@ -13,7 +13,6 @@ public readonly record struct ChangeQueue(QueueName Queue, SettingChanges Change
     /// <summary>Whether the request names no setting.</summary>
     public bool IsEmpty => Changes.IsEmpty && Removed.Count == 0;
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeQueue;
 
     static OperationTraits IOperation<ChangeQueue>.Traits =>

@@ -7,7 +7,6 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct ChangeVirtualHostLimits(uint VirtualHost, ResourceLimits Changes)
     : IOperation<ChangeVirtualHostLimits>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.ChangeVirtualHostLimits;
 
     static OperationTraits IOperation<ChangeVirtualHostLimits>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

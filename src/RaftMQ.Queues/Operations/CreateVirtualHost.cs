@@ -15,7 +15,6 @@ public readonly record struct CreateVirtualHost(Utf8Text Name) : IOperation<Crea
     /// <summary>The new <see cref="VirtualHostInfo.Tags"/>; null keeps the current tags.</summary>
     public string? Tags { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.CreateVirtualHost;
 
     static OperationTraits IOperation<CreateVirtualHost>.Traits =>

@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct DeclareExchange(uint VirtualHost, Utf8Text Exchange, ExchangeSettings Settings)
     : IOperation<DeclareExchange>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeclareExchange;
 
     static OperationTraits IOperation<DeclareExchange>.Traits =>

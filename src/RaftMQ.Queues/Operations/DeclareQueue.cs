@@ -31,7 +31,6 @@ public readonly record struct DeclareQueue(QueueName Queue, QueueDeclaration Dec
     /// </summary>
     public bool MustExist { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeclareQueue;
 
     static OperationTraits IOperation<DeclareQueue>.Traits =>

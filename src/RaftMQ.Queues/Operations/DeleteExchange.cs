@@ -12,7 +12,6 @@ public readonly record struct DeleteExchange(uint VirtualHost, Utf8Text Exchange
     /// </summary>
     public bool DeletesMessages { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteExchange;
 
     static OperationTraits IOperation<DeleteExchange>.Traits =>

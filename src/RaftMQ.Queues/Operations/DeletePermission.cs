@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Revokes the access of a user to a virtual host.</summary>
 public readonly record struct DeletePermission(string User, uint VirtualHost) : IOperation<DeletePermission>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeletePermission;
 
     static OperationTraits IOperation<DeletePermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

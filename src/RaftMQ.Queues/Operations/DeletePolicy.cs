@@ -4,7 +4,6 @@ public readonly record struct DeletePolicy(uint VirtualHost, Utf8Text Policy) : 
 {
     public bool IsOperator { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeletePolicy;
 
     static OperationTraits IOperation<DeletePolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.None, IsAudited: true);

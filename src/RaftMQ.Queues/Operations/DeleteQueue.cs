@@ -16,7 +16,6 @@ public readonly record struct DeleteQueue(QueueName Queue, uint Session = 0) : I
     /// </summary>
     public bool IgnoresDelivered { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteQueue;
 
     static OperationTraits IOperation<DeleteQueue>.Traits =>

@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Revokes a token.</summary>
 public readonly record struct DeleteToken(string Id) : IOperation<DeleteToken>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteToken;
 
     static OperationTraits IOperation<DeleteToken>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

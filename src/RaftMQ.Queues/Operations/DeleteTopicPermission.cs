@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Operations;
 public readonly record struct DeleteTopicPermission(string User, uint VirtualHost, string? Exchange)
     : IOperation<DeleteTopicPermission>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteTopicPermission;
 
     static OperationTraits IOperation<DeleteTopicPermission>.Traits =>

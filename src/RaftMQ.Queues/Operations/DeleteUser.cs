@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Deletes a user, with the user's permissions and tokens.</summary>
 public readonly record struct DeleteUser(string Name) : IOperation<DeleteUser>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteUser;
 
     static OperationTraits IOperation<DeleteUser>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

@@ -9,7 +9,6 @@ public readonly record struct DeleteVirtualHost(Utf8Text Name) : IOperation<Dele
     /// <summary>Whether the request is refused if the virtual host has a queue.</summary>
     public bool IfEmpty { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.DeleteVirtualHost;
 
     static OperationTraits IOperation<DeleteVirtualHost>.Traits =>

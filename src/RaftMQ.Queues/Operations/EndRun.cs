@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct EndRun(uint Run) : IOperation<EndRun>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.EndRun;
 
     static OperationTraits IOperation<EndRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);

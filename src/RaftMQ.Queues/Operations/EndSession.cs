@@ -4,7 +4,6 @@ namespace RaftMQ.Queues.Operations;
 /// <param name="Session">The id of the session within the sender's run, from 1.</param>
 public readonly record struct EndSession(uint Session) : IOperation<EndSession>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.EndSession;
 
     static OperationTraits IOperation<EndSession>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);

@@ -10,7 +10,6 @@ public readonly record struct OpenRun(uint Node, uint Former, ulong Nonce) : IOp
     /// <inheritdoc cref="RunInfo.LostAfterMs"/>
     public uint LostAfterMs { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.OpenRun;
 
     static OperationTraits IOperation<OpenRun>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);

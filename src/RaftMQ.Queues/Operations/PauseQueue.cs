@@ -5,7 +5,6 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct PauseQueue(QueueName Queue, bool IsPaused) : IOperation<PauseQueue>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.PauseQueue;
 
     static OperationTraits IOperation<PauseQueue>.Traits =>

@@ -57,7 +57,6 @@ public readonly record struct Publish(MessageContent Content) : IOperation<Publi
     /// <summary>Whether the headers CC and BCC are routing keys, too; see <see cref="Properties.RoutingHeaders"/>.</summary>
     public bool HasMoreKeys { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Publish;
 
     static OperationTraits IOperation<Publish>.Traits =>

@@ -18,7 +18,6 @@ public readonly record struct PurgeQueue(QueueName Queue, uint Session = 0) : IO
     /// <summary>Whether parked messages are removed, too.</summary>
     public bool IncludesParked { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.PurgeQueue;
 
     static OperationTraits IOperation<PurgeQueue>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Purged, IsAudited: true);

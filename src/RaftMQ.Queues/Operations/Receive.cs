@@ -38,7 +38,6 @@ public readonly record struct Receive(QueueName Queue, int MaxMessages, long Lea
     /// </summary>
     public ulong User { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Receive;
 
     static OperationTraits IOperation<Receive>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Received, IsAudited: false);

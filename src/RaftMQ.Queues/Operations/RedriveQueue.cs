@@ -25,7 +25,6 @@ public readonly record struct RedriveQueue(QueueName Queue, uint Session = 0) : 
     /// </summary>
     public ulong From { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.RedriveQueue;
 
     static OperationTraits IOperation<RedriveQueue>.Traits =>

@@ -10,7 +10,6 @@ public readonly record struct RouteDeadLetters(IReadOnlyList<DeadLetterHeaders> 
 {
     public const int MaxLetters = 256;
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.RouteDeadLetters;
 
     static OperationTraits IOperation<RouteDeadLetters>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);

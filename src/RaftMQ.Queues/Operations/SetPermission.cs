@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Sets what a user may do in a virtual host.</summary>
 public readonly record struct SetPermission(Permission Permission) : IOperation<SetPermission>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPermission;
 
     static OperationTraits IOperation<SetPermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

@@ -10,7 +10,6 @@ public readonly record struct SetPolicy(Policy Policy) : IOperation<SetPolicy>
     /// </summary>
     private const int MaxBytesOnFullDisk = 512;
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPolicy;
 
     static OperationTraits IOperation<SetPolicy>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Changed, IsAudited: true);

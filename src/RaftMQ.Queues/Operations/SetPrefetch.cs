@@ -10,7 +10,6 @@ public readonly record struct SetPrefetch(uint Consumer, int Messages) : IOperat
     /// <summary>Selects whether <see cref="Messages"/> limits the held messages or the further deliveries.</summary>
     public PrefetchMode Mode { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetPrefetch;
 
     static OperationTraits IOperation<SetPrefetch>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);

@@ -3,7 +3,6 @@ namespace RaftMQ.Queues.Operations;
 /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>
 public readonly record struct SetTopicPermission(TopicPermission Permission) : IOperation<SetTopicPermission>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetTopicPermission;
 
     static OperationTraits IOperation<SetTopicPermission>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: true);

@@ -18,7 +18,6 @@ public readonly record struct SetUser(string Name, UserCondition Condition = Use
     /// <summary>Changes of the user's limits; a value of null removes a limit. Other limits stay.</summary>
     public ResourceLimits Limits { get; init; } = ResourceLimits.None;
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SetUser;
 
     /// <summary>Omits the password hash, so that the hash is never logged.</summary>

@@ -22,7 +22,6 @@ public readonly record struct Settle(uint Queue, SettleOutcome Outcome, ReceiptL
     /// </summary>
     public bool IsOfReceive { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Settle;
 
     static OperationTraits IOperation<Settle>.Traits => new(Placement.InRun, KeyedResult: ResultKind.Settled, IsAudited: false);

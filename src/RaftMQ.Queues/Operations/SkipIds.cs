@@ -7,7 +7,6 @@ namespace RaftMQ.Queues.Operations;
 /// </summary>
 public readonly record struct SkipIds : IOperation<SkipIds>
 {
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.SkipIds;
 
     static OperationTraits IOperation<SkipIds>.Traits => new(Placement.Alone, KeyedResult: null, IsAudited: false);

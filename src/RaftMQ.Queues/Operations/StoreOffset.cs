@@ -8,7 +8,6 @@ public readonly record struct StoreOffset(QueueName Queue, Utf8Text Reader, long
     /// <summary>The id that the stream must have, so that the offset never reaches a new stream; 0 for any.</summary>
     public uint QueueId { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.StoreOffset;
 
     static OperationTraits IOperation<StoreOffset>.Traits =>

@@ -30,7 +30,6 @@ public readonly record struct Subscribe(QueueName Queue, uint Consumer, uint Ses
     /// </summary>
     public ulong User { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Subscribe;
 
     static OperationTraits IOperation<Subscribe>.Traits => new(Placement.InRun, KeyedResult: null, IsAudited: false);

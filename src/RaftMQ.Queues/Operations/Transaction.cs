@@ -25,7 +25,6 @@ public readonly record struct Transaction(IReadOnlyList<Settle> Settles, IReadOn
     /// <summary>Whether a settle operation for a deleted queue is skipped. Otherwise the whole transaction is refused.</summary>
     public bool SkipsDeletedQueues { get; init; }
 
-    /// <inheritdoc/>
     public OperationKind Kind => OperationKind.Transaction;
 
     static OperationTraits IOperation<Transaction>.Traits =>

@@ -159,7 +159,6 @@ public sealed record Policy(uint VirtualHost, Utf8Text Name, Utf8Text Pattern, l
     /// <summary>Policies are equal if they are stored as the same bytes.</summary>
     public bool Equals(Policy? other) => other is not null && Identity.Equals(other.Identity);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Identity.GetHashCode();
 
     /// <summary>Whether the policy applies to a queue or an exchange of its virtual host.</summary>

@@ -56,7 +56,6 @@ public readonly struct FieldTable(ReadOnlyMemory<byte> encoded) : IEquatable<Fie
 
     public bool Equals(FieldTable other) => encoded.Span.SequenceEqual(other.Encoded.Span);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is FieldTable other && Equals(other);
 
     public static bool operator ==(FieldTable left, FieldTable right) => left.Equals(right);

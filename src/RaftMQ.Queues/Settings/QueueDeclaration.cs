@@ -117,10 +117,8 @@ public sealed class QueueDeclaration(QueueType type, FieldTable arguments, bool 
     /// <summary>Declarations are equal if they are stored as the same bytes.</summary>
     public bool Equals(QueueDeclaration? other) => other is not null && Identity.Equals(other.Identity);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as QueueDeclaration);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Identity.GetHashCode();
 
     public override string ToString() => $"{type}: {(HasPresets ? "presets" : Keys.Settings)}";

@@ -70,14 +70,11 @@ public sealed class SettingChanges : IEquatable<SettingChanges>
         Names(QueueSetting.DeadLetters) ? settings with { DeadLetters = DeadLetters } : settings,
         (changed, each) => each.Row.With(changed, each.Value));
 
-    /// <inheritdoc/>
     public bool Equals(SettingChanges? other) =>
         other is not null && DeadLetters == other.DeadLetters && _values.SequenceEqual(other._values);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as SettingChanges);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => Count;
 
     public override string ToString() => string.Join(", ", Values.Select(each =>

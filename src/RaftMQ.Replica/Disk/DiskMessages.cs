@@ -6,7 +6,6 @@ namespace RaftMQ.Replica.Disk;
 /// </summary>
 public sealed record LogWritten(LogUpdate Update) : DiskWork
 {
-    /// <inheritdoc/>
     public override bool IsUrgent => Update.HasNewSegment;
 }
 

@@ -18,7 +18,6 @@ public sealed class LogWorker : IDiskWorker
 
     public long Syncs { get; private set; }
 
-    /// <inheritdoc/>
     public void Do(IReadOnlyCollection<DiskWork> work, List<DiskResult> results)
     {
         foreach (DiskWork item in work)
@@ -40,7 +39,6 @@ public sealed class LogWorker : IDiskWorker
         }
     }
 
-    /// <inheritdoc/>
     public bool WorkInBackground(bool isTick, List<DiskResult> results)
     {
         if (isTick && !_hasWritten && _log.MarkSynced())

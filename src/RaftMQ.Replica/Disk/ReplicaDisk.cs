@@ -68,7 +68,6 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
 
     private WriteAheadLog Log => _folder.Log;
 
-    /// <inheritdoc/>
     public void Do(IReadOnlyCollection<DiskWork> work, List<DiskResult> results)
     {
         foreach (DiskWork item in work)
@@ -101,7 +100,6 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         ReportReleased(results);
     }
 
-    /// <inheritdoc/>
     public bool WorkInBackground(bool isTick, List<DiskResult> results)
     {
         if (_installing is not null)

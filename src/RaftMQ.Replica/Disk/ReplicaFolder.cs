@@ -122,7 +122,6 @@ public sealed record ReplicaFolder(
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         Log.Dispose();

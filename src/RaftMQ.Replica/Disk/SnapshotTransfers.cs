@@ -115,7 +115,6 @@ internal sealed class SnapshotTransfers(IFileSystem files, ReplicaFolder folder,
         (_sink, Kept) = (null, KeptBodies.None);
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         foreach (SnapshotSource source in _sources.Values)

@@ -10,24 +10,18 @@ public sealed class EventList<T>(IEnumerable<T> items) : IReadOnlyList<T>, IEqua
 {
     private readonly T[] _items = [.. items];
 
-    /// <inheritdoc/>
     public int Count => _items.Length;
 
-    /// <inheritdoc/>
     public T this[int index] => _items[index];
 
-    /// <inheritdoc/>
     public IEnumerator<T> GetEnumerator() => ((IEnumerable<T>)_items).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <inheritdoc/>
     public bool Equals(EventList<T>? other) => other is not null && _items.SequenceEqual(other._items);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as EventList<T>);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => _items.Length;
 
     public override string ToString() => string.Join(", ", _items);

@@ -15,6 +15,5 @@ public abstract record ClusterChange
 /// <param name="To">The voter; null for the one with the most complete log.</param>
 public sealed record LeadershipTransfer(NodeId? To) : ClusterChange
 {
-    /// <inheritdoc/>
     public override string ToString() => To is { } next ? $"transfer to node {next}" : "transfer";
 }

@@ -45,7 +45,6 @@ public abstract record MembershipChange : ClusterChange
 /// <param name="Newcomer">The node and its addresses, with any incarnation.</param>
 public sealed record MemberAddition(Member Newcomer) : MembershipChange
 {
-    /// <inheritdoc/>
     public override string ToString() => $"add node {Newcomer.Node}";
 
     internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
@@ -68,7 +67,6 @@ public sealed record MemberAddition(Member Newcomer) : MembershipChange
 
 public sealed record MemberRemoval(NodeId Node) : MembershipChange
 {
-    /// <inheritdoc/>
     public override string ToString() => $"remove node {Node}";
 
     internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now) => now.Find(Node) switch
@@ -87,7 +85,6 @@ public sealed record MemberRemoval(NodeId Node) : MembershipChange
 /// <param name="Newcomer">The new node and its addresses.</param>
 public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : MembershipChange
 {
-    /// <inheritdoc/>
     public override string ToString() => $"replace node {Leaves} by node {Newcomer.Node}";
 
     internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now)
@@ -121,7 +118,6 @@ public sealed record MemberReplacement(NodeId Leaves, Member Newcomer) : Members
 /// <summary>Changes the addresses of a node.</summary>
 public sealed record MemberMove(NodeId Node, string PeerAddress, string ClientAddress) : MembershipChange
 {
-    /// <inheritdoc/>
     public override string ToString() => $"move node {Node} to {PeerAddress} for peers and {ClientAddress} for clients";
 
     internal override (Membership? Target, ChangeRefusal? Reason) FirstStep(Membership now) => now.Find(Node) switch

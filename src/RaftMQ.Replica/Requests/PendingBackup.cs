@@ -16,10 +16,8 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
 {
     private BackupPiece? _result;
 
-    /// <inheritdoc/>
     public override BackupPiece Result => _result!.Value;
 
-    /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
     internal bool IsFirst { get; } = previous is null;
@@ -27,7 +25,6 @@ public sealed class PendingBackup(PendingBackup? previous = null) : PendingReque
     /// <summary>The progress of the backup, which all its requests share.</summary>
     internal BackupProgress Progress { get; } = previous?.Progress ?? new BackupProgress();
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new BackupPiece(outcome));
 

@@ -39,10 +39,8 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
 
     public ClusterChange Change => change;
 
-    /// <inheritdoc/>
     public override ChangeResult Result => _result!.Value;
 
-    /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
     /// <summary>Why the last attempt to make the change failed; null if there is no reason.</summary>
@@ -55,7 +53,6 @@ public sealed class PendingChange(ClusterChange change) : PendingRequest<ChangeR
 
     internal long DeadlineMs { get; set; }
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(ChangeOutcome.NotLeader, leader);
 

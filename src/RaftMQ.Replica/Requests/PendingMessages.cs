@@ -15,10 +15,8 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
     private ReadResult<IReadOnlyList<ReceivedMessage>>? _result;
     private Delivery[] _found = [];
 
-    /// <inheritdoc/>
     public override ReadResult<IReadOnlyList<ReceivedMessage>> Result => _result!.Value;
 
-    /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
     /// <summary>Whether the read needs no confirmation by the leader.</summary>
@@ -31,7 +29,6 @@ public sealed class PendingMessages(Func<QueueEngine, Delivery[]> find, bool isL
 
     LogIndex IContentRequest.AppliedIndex => Index;
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<IReadOnlyList<ReceivedMessage>>(outcome, 0, leader) { Limit = limit });
 

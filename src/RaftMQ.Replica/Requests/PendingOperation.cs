@@ -36,10 +36,8 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// </summary>
     public IDeliveryTarget? Consumer { get; init; }
 
-    /// <inheritdoc/>
     public override OperationResult Result => _result;
 
-    /// <inheritdoc/>
     public override bool HasEnded => Stage == OperationStage.Done;
 
     internal OperationStage Stage { get; set; }
@@ -98,7 +96,6 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
         set => Stage = HasEnded ? Stage : value ? OperationStage.Sent : OperationStage.Waiting;
     }
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new OperationResult(outcome, leader) { Limit = limit });
 

@@ -28,16 +28,12 @@ public sealed class PendingRead<TValue>(Func<QueueEngine, TValue> read) : Pendin
 {
     private ReadResult<TValue>? _result;
 
-    /// <inheritdoc/>
     public bool IsLocal { get; init; }
 
-    /// <inheritdoc/>
     public override ReadResult<TValue> Result => _result!.Value;
 
-    /// <inheritdoc/>
     public override bool HasEnded => _result is not null;
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default) =>
         End(new ReadResult<TValue>(outcome, 0, leader) { Limit = limit });
 

@@ -78,10 +78,8 @@ public sealed class PendingStreamPoll(uint stream, long nextOffset, int waitMs) 
 {
     private RequestOutcome? _outcome;
 
-    /// <inheritdoc/>
     public override RequestOutcome Result => _outcome!.Value;
 
-    /// <inheritdoc/>
     public override bool HasEnded => _outcome is not null;
 
     internal uint Stream => stream;
@@ -92,7 +90,6 @@ public sealed class PendingStreamPoll(uint stream, long nextOffset, int waitMs) 
 
     internal LinkedListNode<PendingStreamPoll>? Place { get; set; }
 
-    /// <inheritdoc/>
     public override void Refuse(RequestOutcome outcome, NodeId? leader, LimitReached limit = default)
     {
         Invariant.Require(_outcome is null, "a request ends once");

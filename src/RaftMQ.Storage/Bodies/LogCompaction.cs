@@ -65,7 +65,6 @@ public sealed class LogCompaction(
         }
     });
 
-    /// <inheritdoc/>
     public void Dispose() => _writer?.Dispose();
 
     private IEnumerable<int> Steps(LogIndex upTo, LiveBodies live)

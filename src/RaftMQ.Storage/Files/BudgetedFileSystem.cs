@@ -31,19 +31,14 @@ public sealed class BudgetedFileSystem : IFileSystem
     /// <summary>The current size in bytes; 0 before the first access to the folder.</summary>
     public long UsedBytes { get; private set; }
 
-    /// <inheritdoc/>
     public string Description => _files.Description;
 
-    /// <inheritdoc/>
     public long FreeBytes => Math.Min(_files.FreeBytes, RemainingBytes);
 
-    /// <inheritdoc/>
     public long? BudgetInForce => RemainingBytes < _files.FreeBytes ? Budget : null;
 
-    /// <inheritdoc/>
     public long FreeBytesOfDisk => _files.FreeBytesOfDisk;
 
-    /// <inheritdoc/>
     public long FreeBytesWithReserve
     {
         get
@@ -70,7 +65,6 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <inheritdoc/>
     public void ReserveForSnapshot(long bytes)
     {
         _trackedFiles ??= TrackFiles();
@@ -78,13 +72,10 @@ public sealed class BudgetedFileSystem : IFileSystem
         _snapshotBytes = bytes;
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<string> List() => _files.List();
 
-    /// <inheritdoc/>
     public long LengthOf(string name) => _files.LengthOf(name);
 
-    /// <inheritdoc/>
     public IFile Open(string name)
     {
         IFile file = _files.Open(name);
@@ -97,7 +88,6 @@ public sealed class BudgetedFileSystem : IFileSystem
         return new BudgetedFile(this, file, trackedFile);
     }
 
-    /// <inheritdoc/>
     public IFile Create(string name)
     {
         Dictionary<string, TrackedFile> trackedFiles = TrackedFiles;
@@ -108,7 +98,6 @@ public sealed class BudgetedFileSystem : IFileSystem
         return new BudgetedFile(this, file, trackedFile);
     }
 
-    /// <inheritdoc/>
     public void Rename(string from, string to)
     {
         Dictionary<string, TrackedFile> trackedFiles = TrackedFiles;
@@ -121,7 +110,6 @@ public sealed class BudgetedFileSystem : IFileSystem
         }
     }
 
-    /// <inheritdoc/>
     public void Delete(string name)
     {
         _trackedFiles ??= TrackFiles();
@@ -129,10 +117,8 @@ public sealed class BudgetedFileSystem : IFileSystem
         Untrack(name);
     }
 
-    /// <inheritdoc/>
     public void SyncFolder() => _files.SyncFolder();
 
-    /// <inheritdoc/>
     public IDisposable? TryLock() => _files.TryLock();
 
     private Dictionary<string, TrackedFile> TrackFiles()

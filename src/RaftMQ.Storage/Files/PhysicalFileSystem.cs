@@ -35,13 +35,10 @@ public sealed class PhysicalFileSystem : IFileSystem
     /// <summary>Whether a file could not be opened because another process has locked it.</summary>
     public static bool IsLocked(IOException failure) => NativeFiles.IsLocked(failure);
 
-    /// <inheritdoc/>
     public string Description => _path;
 
-    /// <inheritdoc/>
     public long FreeBytes => new DriveInfo(_path).AvailableFreeSpace;
 
-    /// <inheritdoc/>
     public IReadOnlyList<string> List()
     {
         try
@@ -55,17 +52,13 @@ public sealed class PhysicalFileSystem : IFileSystem
         }
     }
 
-    /// <inheritdoc/>
     public long LengthOf(string name) => new FileInfo(PathOf(name)).Length;
 
-    /// <inheritdoc/>
     public IFile Open(string name) =>
         new PhysicalFile(PathOf(name), FileMode.Open, _isReadOnly ? FileAccess.Read : FileAccess.ReadWrite);
 
-    /// <inheritdoc/>
     public IFile Create(string name) => new PhysicalFile(Changing(name), FileMode.Create, FileAccess.ReadWrite);
 
-    /// <inheritdoc/>
     public void Rename(string from, string to)
     {
         try
@@ -78,13 +71,10 @@ public sealed class PhysicalFileSystem : IFileSystem
         }
     }
 
-    /// <inheritdoc/>
     public void Delete(string name) => File.Delete(Changing(name));
 
-    /// <inheritdoc/>
     public void SyncFolder() => NativeFiles.SyncFolder(_path);
 
-    /// <inheritdoc/>
     public IDisposable? TryLock()
     {
         try

@@ -11,19 +11,14 @@ public sealed class ShadowFileSystem(IFileSystem files) : IFileSystem
     private readonly SortedDictionary<string, Func<IFile>> _files = new(
         files.List().ToDictionary(name => name, name => new Func<IFile>(() => files.Open(name))), StringComparer.Ordinal);
 
-    /// <inheritdoc/>
     public string Description => files.Description;
 
-    /// <inheritdoc/>
     public long FreeBytes => files.FreeBytes;
 
-    /// <inheritdoc/>
     public IReadOnlyList<string> List() => [.. _files.Keys];
 
-    /// <inheritdoc/>
     public IFile Open(string name) => Of(name)();
 
-    /// <inheritdoc/>
     public IFile Create(string name)
     {
         var file = new MemoryFile();
@@ -31,7 +26,6 @@ public sealed class ShadowFileSystem(IFileSystem files) : IFileSystem
         return file;
     }
 
-    /// <inheritdoc/>
     public void Rename(string from, string to)
     {
         Func<IFile> file = Of(from);
@@ -39,15 +33,12 @@ public sealed class ShadowFileSystem(IFileSystem files) : IFileSystem
         _files[to] = file;
     }
 
-    /// <inheritdoc/>
     public void Delete(string name) => _files.Remove(name);
 
-    /// <inheritdoc/>
     public void SyncFolder()
     {
     }
 
-    /// <inheritdoc/>
     public IDisposable? TryLock() => files.TryLock();
 
     private Func<IFile> Of(string name) =>

@@ -200,7 +200,6 @@ public sealed class SnapshotStore : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _pending?.Dispose();
 
     private void DeleteOldFiles()

@@ -106,7 +106,6 @@ public sealed class SnapshotSink : IDisposable
         ReportDiskErrors(() => InstallFiles.RemoveAll(_files));
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _state?.Dispose();

@@ -92,7 +92,6 @@ public sealed class SnapshotSource : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _frames?.Dispose();
 
     private void Restart()

@@ -170,7 +170,6 @@ public sealed class LogWriter : IDisposable
         return update;
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _segment?.Dispose();
 
     /// <summary>Begins the first segment of a new log. A spare segment must be ready.</summary>

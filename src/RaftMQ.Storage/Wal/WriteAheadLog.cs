@@ -255,7 +255,6 @@ public sealed partial class WriteAheadLog : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         Writer.Dispose();
