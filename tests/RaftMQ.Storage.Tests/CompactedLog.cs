@@ -187,11 +187,11 @@ internal sealed class CompactedLog : IDisposable
         Disk, _newest!.Value.Metadata.Last, ListOf(NewestNeeds), (wanted, into, _) => Read(Log, _bodies, wanted, into));
 
     /// <summary>Returns a new background check, which includes the snapshots that are on the disk now.</summary>
-    public Scrub NewScrub()
+    public Scrubber NewScrubber()
     {
         SnapshotStore store = SnapshotStore.Open(Disk);
         store.Load((metadata, _, _) => metadata, _ => { });
-        return new Scrub(Disk, Log, _bodies, store, _log.Options);
+        return new Scrubber(Disk, Log, _bodies, store, _log.Options);
     }
 
     public void Reopen()

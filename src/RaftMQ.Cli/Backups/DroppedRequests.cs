@@ -9,8 +9,8 @@ namespace RaftMQ.Cli.Backups;
 /// </summary>
 internal sealed class DroppedRequests
 {
-    private readonly Groups _dropped = new();
-    private readonly Groups _withoutEffect = new();
+    private readonly RequestCounts _dropped = new();
+    private readonly RequestCounts _withoutEffect = new();
     private readonly HashSet<ulong> _unmatched;
 
     public DroppedRequests(IEnumerable<ulong> skipped) => _unmatched = [.. skipped];
@@ -75,7 +75,7 @@ internal sealed class DroppedRequests
     /// <summary>
     /// Counts requests by their description. A log may have millions of requests, so the number of lines is limited.
     /// </summary>
-    private sealed class Groups
+    private sealed class RequestCounts
     {
         private const int MaxLines = 100;
 

@@ -81,7 +81,7 @@ internal static class InspectCommand
         // Show no progress line if the entries are listed on the terminal, because that listing shows the progress already.
         bool showsProgress = !CommandConsole.IsErrorRedirected && (range is null || CommandConsole.IsOutputRedirected);
         JsonDocumentWriter? document = json ? new JsonDocumentWriter(output, range) : null;
-        IJournalVisitor? visitor = document ?? (range is { } wanted ? new TextListing(text, wanted) : (IJournalVisitor?)null);
+        ILogVisitor? visitor = document ?? (range is { } wanted ? new TextListing(text, wanted) : (ILogVisitor?)null);
         FolderInspection folder = Read(files, visitor, showsProgress);
         document?.End(InspectionReport.Of(fullPath, folder));
         if (json || range is not null)
@@ -98,7 +98,7 @@ internal static class InspectCommand
         return folder;
     }
 
-    private static FolderInspection Read(IFileSystem files, IJournalVisitor? visitor, bool showsProgress)
+    private static FolderInspection Read(IFileSystem files, ILogVisitor? visitor, bool showsProgress)
     {
         using ProgressLine? progress = showsProgress ? new ProgressLine(CommandConsole.Error, TimeProvider.System) : null;
         return FolderInspection.Run(files, new WalOptions(), visitor, progress is null ? null : progress.Report);

@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Inspect;
 /// Writes an inspection as one JSON document. The entries come first and are written while the log is read, so that a long log
 /// needs little memory.
 /// </summary>
-internal sealed class JsonDocumentWriter : IJournalVisitor
+internal sealed class JsonDocumentWriter : ILogVisitor
 {
     private const int FlushBytes = 64 * 1024;
 

@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Inspect;
 /// Lists entries, one in each line, in the order in which they were written. Truncations and damage are listed between the
 /// entries.
 /// </summary>
-internal sealed class TextListing(TextWriter output, IndexRange range) : IJournalVisitor
+internal sealed class TextListing(TextWriter output, IndexRange range) : ILogVisitor
 {
     private bool _hasTitle;
 

@@ -10,7 +10,7 @@ internal static class PublishCommand
         var target = new PublishTarget();
         var source = new PublishInput();
         Option<JsonObject> headers = HeaderOption.Build("A header of the message. Can be given several times.");
-        Field[] fields = FieldTable.MessageProperties();
+        Field[] fields = RequestFields.MessageProperties();
         var command = new CommandWithExample(
             "publish", "Publish a message, or each line of a file.",
             "raftmq publish jobs 'resize cat.jpg'\nraftmq publish jobs --lines --file jobs.txt\n"

@@ -23,7 +23,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
     private readonly HashSet<string> _deduplicationIds = [];
     private SourceQueue? _source;
-    private Space _space;
+    private Capacity _capacity;
     private TimeSpan? _expiry = queue.Expiry;
     private long _renewedAt;
     private bool _hasLargeMessages;
@@ -132,9 +132,9 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                 return;
             }
 
-            if (await ReadTargetAsync() && _space.Messages < counts.MessageCount)
+            if (await ReadTargetAsync() && _capacity.Messages < counts.MessageCount)
             {
-                _failure = $"its queue at the target has space for only {_space.Messages} more";
+                _failure = $"its queue at the target has space for only {_capacity.Messages} more";
             }
             else if (queue.Bytes / Math.Max(1, queue.Messages ?? 1) > context.MaxMessageBytes)
             {
@@ -182,7 +182,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
 
         // A full queue would drop its oldest messages, or refuse a message and accept a later one.
         long waiting = (long)state["ready"]! + (long)state["delayed"]! + ((long?)state["blocked"] ?? 0);
-        _space = new Space(
+        _capacity = new Capacity(
             Math.Max(0, ((long?)settings["maxMessages"] ?? long.MaxValue) - waiting),
             ((long?)settings["maxBytes"] ?? long.MaxValue) - (long)state["bytes"]!);
         Deduplicates = (long?)settings["deduplicationWindowMs"] > 0;
@@ -237,7 +237,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         {
             MaybeTwice += _source is { IsOpen: false } ? _source.TakeMaybeTwice(target.InFlight) : target.InFlight;
             UsesExchange |= target.UsesExchange;
-            foreach (TakenMessage message in target.Unconfirmed)
+            foreach (UnackedMessage message in target.Unconfirmed)
             {
                 _source!.PutBack(message with { IsRepeated = true });
             }
@@ -251,10 +251,10 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         bool hasMore = false;
 
         // A consumer would delete an auto-delete queue when it ends.
-        bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _space.IsUnlimited;
+        bool maySubscribe = !queue.IsAutoDelete && !mayHaveExclusiveConsumer && !_hasLargeMessages && _capacity.IsUnlimited;
         for (long taken = 0; target.Refusal is null; taken += hasMore ? 1 : 0)
         {
-            bool mayAsk = (taken < wanted || taken == 0) && _space.Messages > 0 && !context.Stop.IsCancellationRequested
+            bool mayAsk = (taken < wanted || taken == 0) && _capacity.Messages > 0 && !context.Stop.IsCancellationRequested
                 && TimeProvider.System.GetElapsedTime(began) < maxTime;
 
             // A message from basic.get comes first. It shows that the count is still right, and how large the messages are.
@@ -267,7 +267,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             // A consumer gets more messages only after acknowledgements.
             await SettleAsync(source, target, () => !source.IsSubscribed || source.HasWaiting || target.InFlight == 0);
             bool wasSubscribed = source.IsSubscribed;
-            TakenMessage? message = await source.TakeAsync(mayAsk);
+            UnackedMessage? message = await source.TakeAsync(mayAsk);
             hasMore = message is not null;
             if (message is null)
             {
@@ -278,7 +278,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
                     continue;
                 }
 
-                _failure = _space.Messages == 0 && Ready > target.InFlight ? Full() : null;
+                _failure = _capacity.Messages == 0 && Ready > target.InFlight ? Full() : null;
                 return;
             }
 
@@ -292,11 +292,11 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     private static string Full() => "its queue at the target is full; consume there, or raise its limit";
 
     /// <returns>Whether more messages may follow.</returns>
-    private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, TakenMessage message)
+    private async Task<bool> SendAsync(SourceQueue source, TargetQueue target, UnackedMessage message)
     {
         source.PutBack(message);
         long bytes = message.Body.Length;
-        if (_space.Messages == 0 || bytes > _space.Bytes)
+        if (_capacity.Messages == 0 || bytes > _capacity.Bytes)
         {
             _failure = Full();
             return false;
@@ -316,13 +316,13 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
             return true;
         }
 
-        _space = new Space(_space.Messages - 1, _space.Bytes - bytes);
+        _capacity = new Capacity(_capacity.Messages - 1, _capacity.Bytes - bytes);
         await target.SendAsync(message);
         return true;
     }
 
     /// <summary>Why the target would refuse, drop or change a message; null if it would not.</summary>
-    private string? WhyToKeep(TakenMessage message)
+    private string? WhyToKeep(UnackedMessage message)
     {
         BasicProperties properties = message.Properties;
         IDictionary<string, object?> headers = properties.Headers ?? new Dictionary<string, object?>();
@@ -364,7 +364,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
         long waitingSince = TimeProvider.System.GetTimestamp();
         while (true)
         {
-            foreach (TakenMessage message in target.TakeConfirmed().ToList())
+            foreach (UnackedMessage message in target.TakeConfirmed().ToList())
             {
                 (Moved, Ready, _sourceFailures) = (Moved + 1, Math.Max(0, Ready - 1), 0);
                 await source.AcknowledgeAsync(message);
@@ -429,7 +429,7 @@ internal sealed class QueueMove(MoveContext context, ListedQueue queue, string t
     }
 
     /// <summary>The remaining capacity of the queue at the target.</summary>
-    private readonly record struct Space(long Messages, long Bytes)
+    private readonly record struct Capacity(long Messages, long Bytes)
     {
         public bool IsUnlimited => Math.Min(Messages, Bytes) > long.MaxValue / 2;
     }

@@ -6,7 +6,7 @@ using RabbitMQ.Client.Exceptions;
 namespace RaftMQ.Cli.Migrate;
 
 /// <summary>A message that was received from the source and is not acknowledged yet.</summary>
-internal sealed record TakenMessage(ulong Tag, string Exchange, string RoutingKey, BasicProperties Properties, byte[] Body)
+internal sealed record UnackedMessage(ulong Tag, string Exchange, string RoutingKey, BasicProperties Properties, byte[] Body)
 {
     /// <summary>Whether the message was sent before, without a confirm.</summary>
     public bool IsRepeated { get; init; }
@@ -33,7 +33,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(2);
 
     private readonly ChannelSender _sender = new(channel);
-    private readonly Stack<TakenMessage> _front = [];
+    private readonly Stack<UnackedMessage> _front = [];
     private Subscription? _subscription;
     private int _largestBytes = 1;
 
@@ -54,9 +54,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
     /// <summary>Returns the next message; null if there is none.</summary>
     /// <param name="mayAsk">False to get only messages that have left the source already.</param>
-    public async Task<TakenMessage?> TakeAsync(bool mayAsk)
+    public async Task<UnackedMessage?> TakeAsync(bool mayAsk)
     {
-        if (_front.TryPop(out TakenMessage? message))
+        if (_front.TryPop(out UnackedMessage? message))
         {
             return message;
         }
@@ -75,7 +75,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
     }
 
     /// <summary>Makes a message the next one again.</summary>
-    public void PutBack(TakenMessage message) => _front.Push(message);
+    public void PutBack(UnackedMessage message) => _front.Push(message);
 
     /// <summary>Starts a consumer, which is faster than <c>basic.get</c>.</summary>
     /// <param name="isCareful">Whether to receive one message at a time.</param>
@@ -97,7 +97,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public Task AcknowledgeAsync(TakenMessage message)
+    public Task AcknowledgeAsync(UnackedMessage message)
     {
         _unprovenAcks++;
         return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
@@ -129,9 +129,9 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    private async Task<TakenMessage?> ReceiveAsync(Subscription subscription, bool mayAsk)
+    private async Task<UnackedMessage?> ReceiveAsync(Subscription subscription, bool mayAsk)
     {
-        ChannelReader<TakenMessage> messages = subscription.Messages.Reader;
+        ChannelReader<UnackedMessage> messages = subscription.Messages.Reader;
         if (!mayAsk || subscription.HasOverflowed)
         {
             await UnsubscribeAsync();
@@ -139,7 +139,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
 
         while (true)
         {
-            if (messages.TryRead(out TakenMessage? message))
+            if (messages.TryRead(out UnackedMessage? message))
             {
                 Interlocked.Add(ref subscription.WaitingBytes, -message.Body.Length);
                 return message;
@@ -166,7 +166,7 @@ internal sealed class SourceQueue(IChannel channel, string name)
     {
         public long WaitingBytes;
 
-        public Channel<TakenMessage> Messages { get; } = System.Threading.Channels.Channel.CreateUnbounded<TakenMessage>();
+        public Channel<UnackedMessage> Messages { get; } = System.Threading.Channels.Channel.CreateUnbounded<UnackedMessage>();
 
         public ushort Prefetch => prefetch;
 

@@ -16,8 +16,8 @@ internal sealed class TargetQueue : IAsyncDisposable
     private readonly Channel<(ulong Number, bool IsMultiple, string? Refusal)> _results =
         Channel.CreateUnbounded<(ulong, bool, string?)>();
 
-    private readonly SortedDictionary<ulong, TakenMessage> _sent = [];
-    private readonly SortedDictionary<ulong, TakenMessage> _refused = [];
+    private readonly SortedDictionary<ulong, UnackedMessage> _sent = [];
+    private readonly SortedDictionary<ulong, UnackedMessage> _refused = [];
     private ulong _lastNumber;
     private long _sentBytes;
     private string? _exchange;
@@ -46,13 +46,13 @@ internal sealed class TargetQueue : IAsyncDisposable
     public bool UsesExchange => _exchange is not null;
 
     /// <summary>The messages without a confirm, the newest first.</summary>
-    public IEnumerable<TakenMessage> Unconfirmed =>
+    public IEnumerable<UnackedMessage> Unconfirmed =>
         _sent.Concat(_refused).OrderByDescending(each => each.Key).Select(each => each.Value);
 
     /// <summary>
     /// Whether the window has space for a message. A retried message is sent alone, so that no other message fails with it.
     /// </summary>
-    public bool HasSpaceFor(TakenMessage message) => _sent.Count == 0
+    public bool HasSpaceFor(UnackedMessage message) => _sent.Count == 0
         || (!message.IsRepeated && _sent.Count < SourceQueue.WindowMessages
             && _sentBytes + message.Body.Length <= SourceQueue.WindowBytes);
 
@@ -60,7 +60,7 @@ internal sealed class TargetQueue : IAsyncDisposable
     /// Publishes a message with its routing key. Its own exchange could route it to further queues, and so could the default
     /// exchange if it has the header CC. Such a message goes through a fanout exchange that only this queue is bound to.
     /// </summary>
-    public async Task SendAsync(TakenMessage message)
+    public async Task SendAsync(UnackedMessage message)
     {
         bool isDirect = message.Exchange.Length == 0 && message.RoutingKey == _name
             && message.Properties.Headers?.Keys.Any(header => header is "CC" or "BCC") != true;
@@ -72,14 +72,14 @@ internal sealed class TargetQueue : IAsyncDisposable
     }
 
     /// <summary>Returns the messages whose confirms have arrived, without waiting.</summary>
-    public IEnumerable<TakenMessage> TakeConfirmed()
+    public IEnumerable<UnackedMessage> TakeConfirmed()
     {
         while (_results.Reader.TryRead(out (ulong Number, bool IsMultiple, string? Refusal) result))
         {
             ulong[] numbers = result.IsMultiple ? [.. _sent.Keys.TakeWhile(number => number <= result.Number)] : [result.Number];
             foreach (ulong number in numbers)
             {
-                if (!_sent.Remove(number, out TakenMessage? message))
+                if (!_sent.Remove(number, out UnackedMessage? message))
                 {
                     continue;
                 }

@@ -13,7 +13,7 @@ internal static class ExchangeCommand
     private static Command Create()
     {
         Argument<string> exchange = ApiCommand.Exchange();
-        Field[] settings = FieldTable.ExchangeSettings();
+        Field[] settings = RequestFields.ExchangeSettings();
         var command = new CommandWithExample(
             "create", "Create an exchange. If it exists with the same settings, nothing changes.",
             "raftmq exchange create orders --type topic") { exchange };

@@ -21,7 +21,7 @@ internal static class PolicyCommand
             Field.Text("applyTo", "The queue types that it is for.", "queues|classic_queues|quorum_queues|streams"),
             Field.Number("priority", "If several policies match a queue, the highest priority wins."),
         ];
-        Field[] settings = FieldTable.QueueSettings();
+        Field[] settings = RequestFields.QueueSettings();
         match[0].Option.Required = true;
         var command = new CommandWithExample(
             "set", "Create or replace a policy.", "raftmq policy set limits --pattern '^orders' --max-messages 100000")

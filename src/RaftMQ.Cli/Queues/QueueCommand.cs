@@ -24,7 +24,7 @@ internal static class QueueCommand
     private static Command Create()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = [.. FieldTable.QueueType(), .. FieldTable.QueueSettings()];
+        Field[] settings = [.. RequestFields.QueueType(), .. RequestFields.QueueSettings()];
         var command = new CommandWithExample(
             "create", "Create a queue. If it exists with the same settings, nothing changes.",
             "raftmq queue create jobs --max-failures 5 --dead-letter-queue failed") { queue };
@@ -66,7 +66,7 @@ internal static class QueueCommand
             ApiReply<QueueResponse> reply = await call.Api.GetQueueAsync(call.Get(queue), call.Cancellation);
 
             // The other settings have no effect on a stream.
-            IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : FieldTable.QueueSettings()
+            IEnumerable<string> hidden = reply.Value.NextOffset is null ? [] : RequestFields.QueueSettings()
                 .Select(field => field.Name)
                 .Except(SettingTable.Rows.Where(row => row.IsOf(QueueType.Stream)).Select(row => row.Name));
             Table table = Rows.Without(reply, ["offsets", "overrides", .. hidden]);
@@ -96,7 +96,7 @@ internal static class QueueCommand
     private static Command Set()
     {
         Argument<string> queue = ApiCommand.Queue();
-        Field[] settings = FieldTable.QueueSettings();
+        Field[] settings = RequestFields.QueueSettings();
         var command = new CommandWithExample(
             "set", "Override settings of a queue. Its declaration stays as it is, so programs can go on declaring it.",
             "raftmq queue set jobs --max-messages 100000")
@@ -123,7 +123,7 @@ internal static class QueueCommand
     {
         Argument<string> queue = ApiCommand.Queue();
         Dictionary<string, string> names =
-            FieldTable.QueueSettings().ToDictionary(field => Field.TitleOf(field.Name), field => field.Name);
+            RequestFields.QueueSettings().ToDictionary(field => Field.TitleOf(field.Name), field => field.Name);
         var settings = new Argument<string[]>("SETTING") { Description = "The settings. The default is all overrides." };
         var command = new CommandWithExample(
             "unset", "Remove overrides, so that the declaration and the policy apply again.",

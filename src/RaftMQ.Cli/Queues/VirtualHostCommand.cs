@@ -21,7 +21,7 @@ internal static class VirtualHostCommand
         var type = new Option<string>("--default-queue-type")
         {
             Description = "The type of the queues that are created without one. It also changes an existing virtual host.",
-            HelpName = FieldTable.QueueTypes,
+            HelpName = RequestFields.QueueTypes,
         };
         var command = new CommandWithExample("create", "Create a virtual host, unless it exists.", "raftmq vhost create test")
         {

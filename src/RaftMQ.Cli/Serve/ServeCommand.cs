@@ -77,7 +77,7 @@ internal static partial class ServeCommand
         NodeCertificates? certificates = null;
         try
         {
-            await (supervised ? RunNodeAsync() : StartWait.RunAsync(RunNodeAsync, logger, stop));
+            await (supervised ? RunNodeAsync() : StartRetry.RunAsync(RunNodeAsync, logger, stop));
             return ExitCode.Ok.Value;
         }
         finally

@@ -12,7 +12,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
     private readonly ReplicaFolder _folder;
     private readonly SnapshotUpkeep _upkeep;
     private readonly SnapshotTransfers _transfers;
-    private readonly Scrub _scrub;
+    private readonly Scrubber _scrub;
 
     /// <summary>Work that waits until the log is replaced by a received snapshot.</summary>
     private Queue<DiskWork> _postponed = new();
@@ -33,7 +33,7 @@ public sealed class ReplicaDisk : IDiskWorker, IDisposable
         (_files, _folder) = (files, folder);
         _upkeep = new SnapshotUpkeep(folder);
         _transfers = new SnapshotTransfers(files, folder, _upkeep);
-        _scrub = new Scrub(files, folder.Log, folder.Bodies, folder.Snapshots, folder.Options);
+        _scrub = new Scrubber(files, folder.Log, folder.Bodies, folder.Snapshots, folder.Options);
     }
 
     /// <summary>

@@ -40,7 +40,7 @@ internal static class ListenAddress
         IPAddress[] found = await FindAsync(address.Host, lookup);
         if (found.Length == 0)
         {
-            throw StartWait.Unavailable($"{place}: the name {address.Host} is not known on this machine", key);
+            throw StartRetry.Unavailable($"{place}: the name {address.Host} is not known on this machine", key);
         }
 
         IPAddress ip = mayBePublic && IsName(address.Host) && Array.TrueForAll(found, IPAddress.IsLoopback)
@@ -108,13 +108,13 @@ internal static class ListenAddress
         bool taken = failure.InnerException is AddressInUseException || error == SocketError.AddressAlreadyInUse;
         if (taken)
         {
-            return StartWait.Unavailable(
+            return StartRetry.Unavailable(
                 $"port {endPoint.Port} of {endPoint.Address} is in use by another process; stop that one", key);
         }
 
         if (error == SocketError.AddressNotAvailable)
         {
-            return StartWait.Unavailable($"no network interface of this machine has {endPoint.Address}", key);
+            return StartRetry.Unavailable($"no network interface of this machine has {endPoint.Address}", key);
         }
 
         string why = error == SocketError.AccessDenied

@@ -70,7 +70,7 @@ public sealed record FolderInspection
     /// <exception cref="StorageRefusedException">A file has a newer format.</exception>
     /// <exception cref="IOException">The files cannot be listed.</exception>
     public static FolderInspection Run(
-        IFileSystem files, WalOptions options, IJournalVisitor? visitor = null, Action<RecoveryProgress>? progress = null)
+        IFileSystem files, WalOptions options, ILogVisitor? visitor = null, Action<RecoveryProgress>? progress = null)
     {
         IReadOnlyList<string> names = files.List();
         bool isBeingEmptied = names.Contains(DataFolder.DiscardMark);
@@ -104,7 +104,7 @@ public sealed record FolderInspection
         bodies.Run();
         if (found.IsWhole)
         {
-            snapshots.CompareWith(log.Journal);
+            snapshots.CompareWith(log.LogState);
         }
 
         // Compare the identity with the log only if the log's cluster id is known. The id comes from the bootstrap entry, and the

@@ -4,7 +4,7 @@ namespace RaftMQ.Storage.Inspection;
 /// Reads a log as recovery does, but changes nothing. Recovery stops at the first damage. The inspection finds all damage,
 /// because it skips to the next record whose own checksums are valid.
 /// </summary>
-internal sealed class LogInspection(IFileSystem files, WalOptions options, IJournalVisitor? visitor, ReadingProgress progress)
+internal sealed class LogInspection(IFileSystem files, WalOptions options, ILogVisitor? visitor, ReadingProgress progress)
     : LogWalker(files, options, progress)
 {
     private readonly List<InspectedSegment> _segments = [];
@@ -36,12 +36,12 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
         }
 
         // The start of a damaged log is uncertain, because a truncation after the damage could change it.
-        if (!Order.IsBroken && SnapshotRules.MissingBefore(Journal, oldest) is { } missing)
+        if (!Order.IsBroken && SnapshotRules.MissingBefore(LogState, oldest) is { } missing)
         {
             _findings.Add(new Finding(FindingKind.Damage, SegmentFiles[0].Name, 0, missing));
         }
 
-        Journal.StartAfter(oldest?.Last.Index ?? LogIndex.Zero);
+        LogState.StartAfter(oldest?.Last.Index ?? LogIndex.Zero);
         return Summary(oldest);
     }
 
@@ -158,25 +158,25 @@ internal sealed class LogInspection(IFileSystem files, WalOptions options, IJour
     {
         if (!Order.IsBroken)
         {
-            LogIndex first = LogIndex.Max(from, Journal.Terms.First);
+            LogIndex first = LogIndex.Max(from, LogState.Terms.First);
             _truncations++;
-            _truncatedEntries += Journal.Last is { } last && first <= last.Index ? last.Index.Value - first.Value + 1 : 0;
+            _truncatedEntries += LogState.Last is { } last && first <= last.Index ? last.Index.Value - first.Value + 1 : 0;
         }
     }
 
     private InspectedLog Summary(SnapshotMetadata? oldest)
     {
-        LogEntry[] configurations = [.. SnapshotRules.Configurations(Journal.Configurations, oldest)
+        LogEntry[] configurations = [.. SnapshotRules.Configurations(LogState.Configurations, oldest)
             .Where(entry => ConfigurationReader.Validate(entry.Index, entry.Kind, entry.Payload) is null)];
-        IReadOnlyList<TermRange> ranges = Journal.Terms.Ranges;
+        IReadOnlyList<TermRange> ranges = LogState.Terms.Ranges;
         return new InspectedLog
         {
             IsWhole = !Order.IsBroken,
-            HardState = Journal.HardState,
-            BeginsAfter = Journal.Terms.First.Previous,
+            HardState = LogState.HardState,
+            BeginsAfter = LogState.Terms.First.Previous,
             First = ranges.Count > 0 ? new LogPosition(ranges[0].First, ranges[0].Term) : LogPosition.Zero,
-            Last = ranges.Count > 0 ? new LogPosition(Journal.Terms.LastIndex, Journal.Terms.LastTerm) : LogPosition.Zero,
-            LastTime = new LogTime(Math.Max(Journal.LastTime.Milliseconds, oldest?.Time.Milliseconds ?? 0)),
+            Last = ranges.Count > 0 ? new LogPosition(LogState.Terms.LastIndex, LogState.Terms.LastTerm) : LogPosition.Zero,
+            LastTime = new LogTime(Math.Max(LogState.LastTime.Milliseconds, oldest?.Time.Milliseconds ?? 0)),
             Cluster = ConfigurationReader.ClusterOf(configurations),
             Membership = configurations is [.., var last] ? ConfigurationReader.MembersOf(last.Kind, last.Payload) : null,
             MembershipIndex = configurations is [.., var current] ? current.Index : LogIndex.Zero,

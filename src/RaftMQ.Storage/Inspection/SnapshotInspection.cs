@@ -33,8 +33,8 @@ internal sealed class SnapshotInspection(IFileSystem files)
     }
 
     /// <summary>Checks that the oldest and the newest snapshot match the log.</summary>
-    /// <param name="log">The undamaged log, after <see cref="Journal.StartAfter"/> was called.</param>
-    public void CompareWith(Journal log)
+    /// <param name="log">The undamaged log, after <see cref="LogState.StartAfter"/> was called.</param>
+    public void CompareWith(LogState log)
     {
         foreach (SnapshotMetadata snapshot in new[] { Oldest, Newest }.OfType<SnapshotMetadata>().Distinct())
         {

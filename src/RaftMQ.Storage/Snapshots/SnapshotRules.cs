@@ -7,9 +7,9 @@ internal static class SnapshotRules
     /// Returns an error if entries are missing before the beginning of a log, otherwise null. The oldest snapshot must cover all
     /// entries before the first entry of the log.
     /// </summary>
-    /// <param name="log">The log, before <see cref="Journal.StartAfter"/> was called for the oldest snapshot.</param>
+    /// <param name="log">The log, before <see cref="LogState.StartAfter"/> was called for the oldest snapshot.</param>
     /// <param name="oldest">The oldest complete snapshot, or null if there is none.</param>
-    public static string? MissingBefore(Journal log, SnapshotMetadata? oldest)
+    public static string? MissingBefore(LogState log, SnapshotMetadata? oldest)
     {
         if (!log.IsPositionKnown)
         {
@@ -32,8 +32,8 @@ internal static class SnapshotRules
     /// Returns why a snapshot does not match the log, or null. The log must contain the snapshot's last entry, unless that entry
     /// has been compacted.
     /// </summary>
-    /// <param name="log">The log, after <see cref="Journal.StartAfter"/> was called for the oldest snapshot.</param>
-    public static string? Validate(SnapshotMetadata snapshot, Journal log)
+    /// <param name="log">The log, after <see cref="LogState.StartAfter"/> was called for the oldest snapshot.</param>
+    public static string? Validate(SnapshotMetadata snapshot, LogState log)
     {
         LogIndex index = snapshot.Last.Index;
         if (log.Terms.LastIndex < index)

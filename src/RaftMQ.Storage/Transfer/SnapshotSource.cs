@@ -109,7 +109,7 @@ public sealed class SnapshotSource : IDisposable
             var piece = new MemoryStream();
 
             // The order of the conditions looks ahead by one frame, to find out whether the stream ends with this piece.
-            while (HasRest() && piece.Length < maxBytes)
+            while (HasMoreBytes() && piece.Length < maxBytes)
             {
                 int taken = (int)Math.Min(maxBytes - piece.Length, _rest.Length);
                 piece.Write(_rest.Span[..taken]);
@@ -126,7 +126,7 @@ public sealed class SnapshotSource : IDisposable
     }
 
     /// <summary>Moves to the next frame if the current frame is used up. Returns false at the end of the stream.</summary>
-    private bool HasRest()
+    private bool HasMoreBytes()
     {
         if (_rest.IsEmpty && _ahead.TryDequeue(out byte[]? frame))
         {

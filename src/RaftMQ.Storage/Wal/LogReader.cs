@@ -4,7 +4,7 @@ namespace RaftMQ.Storage.Wal;
 /// Reads entries from the segments, scanning forward from a point of the sparse index. The segments may still contain truncated
 /// entries. The reader skips a truncated entry because its term differs from the term that the log now has at that index.
 /// </summary>
-internal sealed class LogReader(IFileSystem files, Journal journal, int windowBytes)
+internal sealed class LogReader(IFileSystem files, LogState logState, int windowBytes)
 {
     /// <summary>
     /// Reads consecutive entries: at least one, and as many as fit into <paramref name="maxBytes"/> of payload.
@@ -14,7 +14,7 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
         IndexPoint from = PointBefore(first);
         LogIndex next = first;
         long bytes = 0;
-        for (int number = from.Segment; number <= journal.Segments.Last && next <= last; number++)
+        for (int number = from.Segment; number <= logState.Segments.Last && next <= last; number++)
         {
             using IFile file = Open(number, from, out SegmentReader reader);
             while (next <= last && reader.TryNext(out RecordHeader record, out ReadOnlySpan<byte> payload))
@@ -50,7 +50,7 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
             using IFile file = files.Open(SegmentName.Of((ulong)number));
             EntryPart? missing = search.ReadFrom(
                 file,
-                journal.Segments[number],
+                logState.Segments[number],
                 entry => PointBefore(entry) is var point && point.Segment == number ? point : null,
                 record => IsEntry(record, new LogIndex(record.Index)));
             if (missing is { } part)
@@ -62,7 +62,7 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
 
     private IFile Open(int number, in IndexPoint from, out SegmentReader reader)
     {
-        SegmentHeader header = journal.Segments[number];
+        SegmentHeader header = logState.Segments[number];
         IFile file = files.Open(SegmentName.Of(header.Sequence));
         reader = new SegmentReader(file, header, windowBytes);
         if (number == from.Segment)
@@ -74,13 +74,13 @@ internal sealed class LogReader(IFileSystem files, Journal journal, int windowBy
     }
 
     private IndexPoint PointBefore(LogIndex index) =>
-        journal.Index.Before(index)
+        logState.Index.Before(index)
         ?? throw new InvariantViolatedException("the index has a point for the first entry of the log");
 
     private bool IsEntry(in RecordHeader record, LogIndex index) =>
         record.Type == RecordType.Entry
         && record.Index == index.Value
-        && journal.Terms.Holds(new LogPosition(index, new Term(record.Term)));
+        && logState.Terms.Holds(new LogPosition(index, new Term(record.Term)));
 
     private StorageDamagedException MissingEntry(LogIndex index, in IndexPoint from) => new(
         $"{files.Description}: entry {index} was written and can no longer be read: "

@@ -2,7 +2,7 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>
 /// Reads the segments of a log in order, finds the damage in them (FORMAT.md), and replays their records into a
-/// <see cref="Wal.Journal"/>. Recovery and <c>raftmq inspect</c> are its two subclasses. They differ in what they do about
+/// <see cref="Wal.LogState"/>. Recovery and <c>raftmq inspect</c> are its two subclasses. They differ in what they do about
 /// damage: recovery throws, and the inspection reports it and continues.
 /// </summary>
 /// <remarks>
@@ -14,7 +14,7 @@ internal abstract class LogWalker(IFileSystem files, WalOptions options, Reading
     private readonly List<SegmentFile> _segments = [];
 
     /// <summary>The state of the log up to the first lost or invalid record.</summary>
-    public Journal Journal { get; } = new(options.IndexIntervalBytes);
+    public LogState LogState { get; } = new(options.IndexIntervalBytes);
 
     protected IFileSystem Files => files;
 
@@ -39,7 +39,7 @@ internal abstract class LogWalker(IFileSystem files, WalOptions options, Reading
         // The first segments may have been deleted. The records show where the log begins.
         if (_segments is [{ Sequence: > 1 }, ..])
         {
-            Journal.MarkPositionUnknown();
+            LogState.MarkPositionUnknown();
         }
     }
 
@@ -94,7 +94,7 @@ internal abstract class LogWalker(IFileSystem files, WalOptions options, Reading
     /// <summary>Returns why the payload of an entry with valid checksums cannot be parsed, or null.</summary>
     protected virtual string? ValidatePayload(in RecordHeader record, ReadOnlySpan<byte> payload) => null;
 
-    /// <summary>Called for each record with valid checksums, before the journal gets the record.</summary>
+    /// <summary>Called for each record with valid checksums, before the log state gets the record.</summary>
     protected abstract void OnRecord(in RecordHeader record, ReadOnlySpan<byte> payload);
 
     /// <summary>Called after the last valid record of the log. The remains of an incomplete write may follow it.</summary>
@@ -113,7 +113,7 @@ internal abstract class LogWalker(IFileSystem files, WalOptions options, Reading
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Replay(SegmentFile segment, in RecordHeader record, ReadOnlySpan<byte> payload, in IndexPoint place)
     {
-        if ((Order.Validate(record, Journal) ?? ValidatePayload(record, payload)) is { } error)
+        if ((Order.Validate(record, LogState) ?? ValidatePayload(record, payload)) is { } error)
         {
             Order.MarkBroken();
             OnDamage(segment, new Flaw(place.Offset, error));
@@ -123,7 +123,7 @@ internal abstract class LogWalker(IFileSystem files, WalOptions options, Reading
         Order.Advance(record);
         if (!Order.IsBroken)
         {
-            Journal.Replay(record, payload, place);
+            LogState.Replay(record, payload, place);
         }
     }
 }

@@ -30,12 +30,12 @@ public sealed class LogWriter : IDisposable
 
     /// <summary>Creates a writer that appends to a recovered log.</summary>
     /// <param name="drawId">Returns a new random segment id with each call.</param>
-    /// <param name="journal">The recovered log.</param>
+    /// <param name="logState">The recovered log.</param>
     /// <param name="segment">The last segment. If null, <see cref="BeginFirstSegment"/> must be called first.</param>
-    internal LogWriter(IFileSystem files, WalOptions options, Func<ulong> drawId, Journal journal, SegmentWriter? segment)
+    internal LogWriter(IFileSystem files, WalOptions options, Func<ulong> drawId, LogState logState, SegmentWriter? segment)
     {
         (_files, _options, _drawId, _segment) = (files, options, drawId, segment);
-        (_hardState, _last) = (journal.HardState, journal.Last);
+        (_hardState, _last) = (logState.HardState, logState.Last);
     }
 
     /// <summary>

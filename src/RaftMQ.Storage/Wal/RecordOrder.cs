@@ -2,7 +2,7 @@ namespace RaftMQ.Storage.Wal;
 
 /// <summary>
 /// Checks the order of log records. The log has no gaps. The terms of the entries and the stored term never decrease. Up to the
-/// first damage, the journal says what must come next. After the damage, only the records themselves can.
+/// first damage, the log state says what must come next. After the damage, only the records themselves can.
 /// </summary>
 internal sealed class RecordOrder
 {
@@ -11,7 +11,7 @@ internal sealed class RecordOrder
     private bool _isPositionUnknown;
     private bool _isTermUnknown;
 
-    /// <summary>Whether a record was lost or invalid. The journal gets no later record.</summary>
+    /// <summary>Whether a record was lost or invalid. The log state gets no later record.</summary>
     public bool IsBroken { get; private set; }
 
     public void MarkBroken() => IsBroken = true;
@@ -21,11 +21,11 @@ internal sealed class RecordOrder
 
     /// <summary>Returns why a record may not come next in the log, or null if it may.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public string? Validate(in RecordHeader record, Journal journal)
+    public string? Validate(in RecordHeader record, LogState logState)
     {
         if (!IsBroken)
         {
-            _last = journal.Last;
+            _last = logState.Last;
         }
         else if (_isPositionUnknown && record.Type is RecordType.Entry or RecordType.Truncation && record.Index > 0)
         {

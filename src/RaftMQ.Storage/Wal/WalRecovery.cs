@@ -23,7 +23,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
         ReadHeaders();
         for (int i = 0; i < SegmentFiles.Count; i++)
         {
-            _isNearEnd = IsNearEnd(Journal.Segments.First + i);
+            _isNearEnd = IsNearEnd(LogState.Segments.First + i);
             ReadRecords(i);
         }
 
@@ -32,11 +32,11 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
 
     public RecoveredLog Recovered() => new()
     {
-        HardState = Journal.HardState,
-        LastIndex = Journal.Terms.LastIndex,
-        LastTime = Journal.LastTime,
-        Terms = [.. Journal.Terms.Ranges],
-        Configurations = [.. Journal.Configurations],
+        HardState = LogState.HardState,
+        LastIndex = LogState.Terms.LastIndex,
+        LastTime = LogState.LastTime,
+        Terms = [.. LogState.Terms.Ranges],
+        Configurations = [.. LogState.Configurations],
         Tail = [.. _tail],
     };
 
@@ -48,7 +48,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
             OnDamage(segment, flaw);
         }
 
-        Journal.Segments.Add(segment.Header!.Value);
+        LogState.Segments.Add(segment.Header!.Value);
         return segment;
     }
 
@@ -74,7 +74,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     }
 
     protected override void OnEndOfLog(SegmentFile segment, IFile file, SegmentReader reader) =>
-        _writer = Rewrite(segment.Name, Journal.Segments.Last, file, reader);
+        _writer = Rewrite(segment.Name, LogState.Segments.Last, file, reader);
 
     /// <summary>Deletes temporary files. This also frees the space that recovery needs to copy the last segment.</summary>
     private void DeleteTemporaryFiles()
@@ -95,9 +95,9 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     private bool IsNearEnd(int segment)
     {
         long laterBytes = 0;
-        for (int next = segment + 1; next <= Journal.Segments.Last && laterBytes < Options.TailBytes; next++)
+        for (int next = segment + 1; next <= LogState.Segments.Last && laterBytes < Options.TailBytes; next++)
         {
-            laterBytes += Journal.Segments[next].SegmentBytes;
+            laterBytes += LogState.Segments[next].SegmentBytes;
         }
 
         return laterBytes < Options.TailBytes;
@@ -129,7 +129,7 @@ internal sealed class WalRecovery(IFileSystem files, WalOptions options, Action<
     /// </summary>
     private SegmentWriter Rewrite(string name, int number, IFile old, SegmentReader reader)
     {
-        SegmentHeader header = Journal.Segments[number];
+        SegmentHeader header = LogState.Segments[number];
         IFile copy = Files.Create(Copy);
         copy.Allocate(header.SegmentBytes);
         byte[] buffer = new byte[Math.Min(Options.CopyBytes, header.SegmentBytes)];

@@ -18,9 +18,9 @@ public sealed partial class WriteAheadLog
     public RecoveredLog StartAfter(SnapshotMetadata? oldest, RecoveredLog recovered)
     {
         LogPosition start = oldest?.Last ?? LogPosition.Zero;
-        string? missing = SnapshotRules.MissingBefore(_journal, oldest);
-        _journal.StartAfter(start.Index);
-        string? error = oldest is null ? null : SnapshotRules.Validate(oldest, _journal);
+        string? missing = SnapshotRules.MissingBefore(_state, oldest);
+        _state.StartAfter(start.Index);
+        string? error = oldest is null ? null : SnapshotRules.Validate(oldest, _state);
         if (missing is not null || error is not null)
         {
             string what = missing ?? $"{SnapshotName.Of(start.Index.Value)}: {error}";
@@ -32,7 +32,7 @@ public sealed partial class WriteAheadLog
             Base = start,
             LastIndex = LastIndex,
             LastTime = new LogTime(Math.Max(recovered.LastTime.Milliseconds, oldest?.Time.Milliseconds ?? 0)),
-            Terms = _journal.Terms.From(start.Index.Next),
+            Terms = _state.Terms.From(start.Index.Next),
             Configurations = SnapshotRules.Configurations(recovered.Configurations, oldest),
             Tail = [.. recovered.Tail.Where(entry => entry.Index > start.Index)],
         };
@@ -44,7 +44,7 @@ public sealed partial class WriteAheadLog
     public void OnReplaced(LogUpdate update, SnapshotMetadata metadata)
     {
         Apply(update);
-        _journal.Reset(metadata.Last.Index, metadata.Time);
+        _state.Reset(metadata.Last.Index, metadata.Time);
     }
 
     /// <summary>Returns the oldest segment if it has no entries after an index and is not the current segment.</summary>
@@ -52,21 +52,21 @@ public sealed partial class WriteAheadLog
     internal ReleasableSegment? OldestSegmentUpTo(LogIndex upTo)
     {
         RequireUsable();
-        if (_journal.OldestSegmentUpTo(upTo) is not var (first, last))
+        if (_state.OldestSegmentUpTo(upTo) is not var (first, last))
         {
             return null;
         }
 
-        int number = _journal.Segments.First;
+        int number = _state.Segments.First;
         return new ReleasableSegment(
-            SegmentName.Of((ulong)number), _journal.Segments[number], first, last, _journal.Segments.HasTruncatedEntries(number));
+            SegmentName.Of((ulong)number), _state.Segments[number], first, last, _state.Segments.HasTruncatedEntries(number));
     }
 
     /// <summary>Returns the oldest segments that have no entries after an index, without the current segment.</summary>
     internal IEnumerable<ReleasableSegment> SegmentsUpTo(LogIndex upTo)
     {
         LogIndex first = FirstIndex;
-        for (int number = Segments.First; number < Segments.Last && _journal.LastIn(number) is var last && last <= upTo; number++)
+        for (int number = Segments.First; number < Segments.Last && _state.LastIn(number) is var last && last <= upTo; number++)
         {
             yield return new ReleasableSegment(
                 SegmentName.Of((ulong)number), Segments[number], first, last, Segments.HasTruncatedEntries(number));
@@ -94,8 +94,8 @@ public sealed partial class WriteAheadLog
     internal void ReleaseOldestSegment(string? newName)
     {
         RequireUsable();
-        Invariant.Require(_journal.Segments.First < _journal.Segments.Last, "the current segment is never released");
-        SegmentHeader oldest = _journal.Segments[_journal.Segments.First];
+        Invariant.Require(_state.Segments.First < _state.Segments.Last, "the current segment is never released");
+        SegmentHeader oldest = _state.Segments[_state.Segments.First];
         if (newName is null)
         {
             Recycle(SegmentName.Of(oldest.Sequence), oldest.SegmentBytes);
@@ -105,7 +105,7 @@ public sealed partial class WriteAheadLog
             _files.Rename(SegmentName.Of(oldest.Sequence), newName);
         }
 
-        _journal.ReleaseOldestSegment();
+        _state.ReleaseOldestSegment();
     }
 
     /// <inheritdoc cref="SpareSegments.Recycle"/>

@@ -18,7 +18,7 @@ public sealed partial class WriteAheadLog : IDisposable
 
     private readonly IFileSystem _files;
     private readonly WalOptions _options;
-    private readonly Journal _journal;
+    private readonly LogState _state;
     private readonly SpareSegments _spares;
     private bool _hasFailed;
     private int _bytesLeft;
@@ -27,9 +27,9 @@ public sealed partial class WriteAheadLog : IDisposable
     {
         _files = files;
         _options = options;
-        _journal = recovery.Journal;
+        _state = recovery.LogState;
         _spares = new SpareSegments(files, options);
-        Writer = new LogWriter(files, options, drawId, _journal, segment);
+        Writer = new LogWriter(files, options, drawId, _state, segment);
         if (segment is null)
         {
             GiveSpares(1);
@@ -78,25 +78,25 @@ public sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>The index of the first entry in the log, or <see cref="LastIndex"/> plus one if there is none.</summary>
-    public LogIndex FirstIndex => _journal.Terms.First;
+    public LogIndex FirstIndex => _state.Terms.First;
 
-    public LogIndex LastIndex => _journal.Terms.LastIndex;
+    public LogIndex LastIndex => _state.Terms.LastIndex;
 
     /// <summary>Whether the log has this entry, durable or not.</summary>
-    public bool Holds(LogPosition entry) => _journal.Terms.Holds(entry);
+    public bool Holds(LogPosition entry) => _state.Terms.Holds(entry);
 
     private long FreeSegments => Math.Max(0, _files.FreeBytes - SnapshotBytes) / _options.SegmentBytes;
 
     /// <summary>Whether the current segment is at most half full.</summary>
     private bool IsHalfEmpty => _bytesLeft >= _options.SegmentBytes / 2;
 
-    internal LogSegments Segments => _journal.Segments;
+    internal LogSegments Segments => _state.Segments;
 
     /// <summary>Returns the maximum size of the record for a payload: with header, checksums and alignment, in bytes.</summary>
     public static int SpaceFor(int payloadBytes) => RecordHeader.RecordBytesOf(payloadBytes) + Page.RecordAlignment;
 
     /// <summary>Returns the total size of the segments that have no entries after this index.</summary>
-    public long BytesUpTo(LogIndex index) => (long)_journal.SegmentsUpTo(index) * _options.SegmentBytes;
+    public long BytesUpTo(LogIndex index) => (long)_state.SegmentsUpTo(index) * _options.SegmentBytes;
 
     /// <summary>Opens and recovers the log of a folder, or creates a new log. All recovered data is durable.</summary>
     /// <param name="files">The folder, locked by the caller.</param>
@@ -147,13 +147,13 @@ public sealed partial class WriteAheadLog : IDisposable
             switch (change)
             {
                 case EntriesWritten written:
-                    _journal.Append(written);
+                    _state.Append(written);
                     break;
                 case EntriesTruncated truncated:
-                    _journal.TruncateFrom(truncated.From, truncated.Segment);
+                    _state.TruncateFrom(truncated.From, truncated.Segment);
                     break;
                 case SegmentBegun begun:
-                    _journal.Segments.Add(begun.Header);
+                    _state.Segments.Add(begun.Header);
                     _spares.OnUsed();
                     break;
                 default:
@@ -199,7 +199,7 @@ public sealed partial class WriteAheadLog : IDisposable
         Invariant.Require(first >= FirstIndex && first <= last && last <= LastIndex, "only entries that exist are read");
         try
         {
-            new LogReader(_files, _journal, _options.ReadWindowBytes).ReadRange(first, last, maxBytes, into);
+            new LogReader(_files, _state, _options.ReadWindowBytes).ReadRange(first, last, maxBytes, into);
         }
         catch (IOException e)
         {
@@ -219,7 +219,7 @@ public sealed partial class WriteAheadLog : IDisposable
         try
         {
             var search = new PartSearch(wanted, into, maxBytes);
-            new LogReader(_files, _journal, _options.ReadWindowBytes).ReadParts(search);
+            new LogReader(_files, _state, _options.ReadWindowBytes).ReadParts(search);
         }
         catch (IOException e)
         {

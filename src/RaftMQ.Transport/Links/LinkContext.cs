@@ -30,7 +30,7 @@ internal sealed class LinkContext(
 
     public CancellationToken Stopping { get; } = stopping;
 
-    public ConnectionWatch Watch { get; } = new(options.Timeouts);
+    public ConnectionWatchdog Watch { get; } = new(options.Timeouts);
 
     public ServerIdentity Self
     {

@@ -4,8 +4,8 @@ namespace RaftMQ.Transport.Links;
 
 /// <summary>
 /// One connection in either direction: a stream, a receiver that splits the stream into frames, and the timestamps that
-/// <see cref="ConnectionWatch"/> uses to detect a stall. <see cref="Close"/> may be called on any thread, and cancels any read or
-/// write in progress.
+/// <see cref="ConnectionWatchdog"/> uses to detect a stall. <see cref="Close"/> may be called on any thread, and cancels any
+/// read or write in progress.
 /// </summary>
 internal sealed class PeerConnection : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class PeerConnection : IDisposable
 
     private readonly Stream _stream;
     private readonly PeerCertificates? _certificates;
-    private readonly ConnectionWatch _watch;
+    private readonly ConnectionWatchdog _watch;
     private readonly CancellationTokenSource _closing;
     private readonly long _opened;
     private long _writeBegan;
@@ -28,7 +28,7 @@ internal sealed class PeerConnection : IDisposable
     private string? _closedBecause;
 
     public PeerConnection(
-        Stream stream, EndPoint? remote, ConnectionWatch watch, CancellationToken cancellation,
+        Stream stream, EndPoint? remote, ConnectionWatchdog watch, CancellationToken cancellation,
         PeerCertificates? certificates = null)
     {
         _stream = stream;

@@ -86,7 +86,7 @@ internal sealed class Folder
         store.Step(stepBytes: 10_000, out _).ShouldBeTrue();
     }
 
-    public FolderInspection Inspect(IJournalVisitor? visitor = null) => FolderInspection.Run(Disk, Log.Options, visitor);
+    public FolderInspection Inspect(ILogVisitor? visitor = null) => FolderInspection.Run(Disk, Log.Options, visitor);
 
     /// <summary>Returns the damaged places as file@offset.</summary>
     public string[] Damaged() =>

@@ -164,7 +164,7 @@ public sealed class FolderInspectionTests
 }
 
 /// <summary>Records what an inspection reports.</summary>
-internal sealed class RecordedVisits(ulong from, ulong to) : IJournalVisitor
+internal sealed class RecordedVisits(ulong from, ulong to) : ILogVisitor
 {
     public List<string> Lines { get; } = [];
 

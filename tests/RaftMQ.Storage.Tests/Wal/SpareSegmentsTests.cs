@@ -86,7 +86,7 @@ public sealed class SpareSegmentsTests
         folder.FileNames(".bodies").ShouldNotBeEmpty();
         folder.Disk.Contents(folder.FileNames(".wal")[^1]).Span[^Page.Bytes..].ContainsAnyExcept((byte)0).ShouldBeTrue();
 
-        Scrub scrub = folder.NewScrub();
+        Scrubber scrub = folder.NewScrubber();
         while (!scrub.Step(100_000))
         {
         }

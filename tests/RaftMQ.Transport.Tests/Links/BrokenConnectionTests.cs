@@ -8,7 +8,7 @@ public sealed class BrokenConnectionTests
     [Fact]
     public async Task The_reason_of_a_failed_read_is_kept()
     {
-        var watch = new ConnectionWatch(new PeerTimeouts());
+        var watch = new ConnectionWatchdog(new PeerTimeouts());
         using var connection = new PeerConnection(new BrokenStream(), remote: null, watch, CancellationToken.None);
 
         await Should.ThrowAsync<IOException>(async () => await connection.FillAsync());

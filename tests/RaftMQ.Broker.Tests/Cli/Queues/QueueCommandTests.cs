@@ -27,7 +27,7 @@ public sealed class QueueCommandTests
 
     [Fact]
     public void Every_setting_of_a_queue_has_an_option() =>
-        SettingValues.Names.Except(FieldTable.QueueSettings().Select(field => field.Name)).ShouldBeEmpty();
+        SettingValues.Names.Except(RequestFields.QueueSettings().Select(field => field.Name)).ShouldBeEmpty();
 
     [Fact]
     public async Task A_refusal_is_one_line_with_code_6()

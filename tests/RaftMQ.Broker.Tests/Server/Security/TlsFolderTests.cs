@@ -71,7 +71,7 @@ public sealed class TlsFolderTests : IDisposable
         var early = new TestAuthority(startDays: authorityStartDays) { IssuedStartDays = ownStartDays };
         early.WriteFolder(Folder, early.Node());
 
-        await StartWait.RunAsync(
+        await StartRetry.RunAsync(
             async () =>
             {
                 if (_log.All.Count > 0)

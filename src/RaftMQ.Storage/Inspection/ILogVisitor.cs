@@ -1,7 +1,7 @@
 namespace RaftMQ.Storage.Inspection;
 
 /// <summary>Receives the records of a log in order during an inspection.</summary>
-public interface IJournalVisitor
+public interface ILogVisitor
 {
     /// <summary>Whether the visitor wants the entries with this index. The payloads of unwanted entries are not copied.</summary>
     bool Wants(LogIndex index);

@@ -7,7 +7,7 @@ using RaftMQ.Storage.Wal;
 namespace RaftMQ.Storage.Tests.Scrubbing;
 
 /// <summary>The background check reads all files again and finds damage.</summary>
-public sealed class ScrubTests
+public sealed class ScrubberTests
 {
     [Theory]
     [InlineData(1)]
@@ -16,7 +16,7 @@ public sealed class ScrubTests
     public void An_undamaged_folder_passes_with_steps_of_any_size(int stepBytes)
     {
         using CompactedLog folder = Folder();
-        Scrub scrub = folder.NewScrub();
+        Scrubber scrub = folder.NewScrubber();
 
         Pass(scrub, stepBytes);
         Pass(scrub, stepBytes);
@@ -40,7 +40,7 @@ public sealed class ScrubTests
             bool IsTested(int at) => bytes.Span[at] != 0 && (at % 53 == 0 || at > last - 60);
             foreach (int offset in Enumerable.Range(0, last + 1).Where(IsTested))
             {
-                Scrub scrub = folder.NewScrub();
+                Scrubber scrub = folder.NewScrubber();
                 folder.Disk.FlipBit(name, offset, offset % 8);
 
                 Should.Throw<StorageDamagedException>(() => Pass(scrub, 4_000), $"{name} at {offset}")
@@ -50,7 +50,7 @@ public sealed class ScrubTests
             }
         }
 
-        Pass(folder.NewScrub(), 4_000);
+        Pass(folder.NewScrubber(), 4_000);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class ScrubTests
             byte[] last = folder.Disk.Contents(name)[reader.RecordOffset..reader.End].ToArray();
             Flip(folder.Disk, name, reader.RecordOffset, last);
 
-            Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrub(), 4_000), name).Message.ShouldContain(name);
+            Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrubber(), 4_000), name).Message.ShouldContain(name);
 
             Flip(folder.Disk, name, reader.RecordOffset, last);
         }
@@ -86,7 +86,7 @@ public sealed class ScrubTests
             folder.Disk.FlipBit(name, last, 0, isCached: true);
             folder.Disk.Contents(name).ToArray().ShouldBe(written);
 
-            Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrub(), 4_000), name).Message.ShouldContain(name);
+            Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrubber(), 4_000), name).Message.ShouldContain(name);
 
             folder.Disk.FlipBit(name, last, 0);
         }
@@ -98,7 +98,7 @@ public sealed class ScrubTests
         using CompactedLog folder = Folder();
         folder.Disk.FlipBit(folder.FileNames(".wal")[^1], Page.Bytes + 10, 1);
 
-        Pass(folder.NewScrub(), 4_000);
+        Pass(folder.NewScrubber(), 4_000);
     }
 
     [Fact]
@@ -108,14 +108,14 @@ public sealed class ScrubTests
         string name = folder.FileNames(".bodies")[0];
         folder.Disk.MakeUnreadable(name, 2);
 
-        Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrub(), 4_000)).Message.ShouldContain(name);
+        Should.Throw<StorageDamagedException>(() => Pass(folder.NewScrubber(), 4_000)).Message.ShouldContain(name);
     }
 
     [Fact]
     public void After_a_large_record_the_next_steps_read_less()
     {
         using CompactedLog folder = Folder();
-        Scrub scrub = folder.NewScrub();
+        Scrubber scrub = folder.NewScrubber();
         for (int steps = 1; !scrub.Step(100); steps++)
         {
             scrub.Bytes.ShouldBeLessThanOrEqualTo((100 * steps) + 1_000 + Page.Bytes);
@@ -130,7 +130,7 @@ public sealed class ScrubTests
     {
         var random = new RandomSource(seed);
         using CompactedLog folder = Folder();
-        Scrub scrub = folder.NewScrub();
+        Scrubber scrub = folder.NewScrubber();
         for (int round = 0; round < 150; round++)
         {
             folder.Publish((int)random.Between(1, 30), (int)random.Between(10, 2_000));
@@ -170,7 +170,7 @@ public sealed class ScrubTests
         return folder;
     }
 
-    private static void Pass(Scrub scrub, int stepBytes)
+    private static void Pass(Scrubber scrub, int stepBytes)
     {
         while (!scrub.Step(stepBytes))
         {

@@ -4,7 +4,7 @@ namespace RaftMQ.Cli.Queues;
 /// The fields of each kind of request. A new field needs only one line here. The help texts are short; <c>docs/reference</c> has
 /// the details.
 /// </summary>
-internal static class FieldTable
+internal static class RequestFields
 {
     public const string QueueTypes = "classic|quorum|stream";
 

@@ -5,7 +5,7 @@ namespace RaftMQ.Storage.Wal;
 /// and where the entries are stored.
 /// </summary>
 /// <param name="indexIntervalBytes">The approximate distance between two points of the index.</param>
-internal sealed class Journal(int indexIntervalBytes)
+internal sealed class LogState(int indexIntervalBytes)
 {
     private readonly List<LogEntry> _configurations = [];
 

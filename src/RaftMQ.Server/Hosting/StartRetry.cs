@@ -5,7 +5,7 @@ namespace RaftMQ.Server.Hosting;
 /// the name service, the network and the time synchronisation may start later than the node. Another process may use the port for
 /// a short time.
 /// </summary>
-internal static partial class StartWait
+internal static partial class StartRetry
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan NoticeInterval = TimeSpan.FromMinutes(10);

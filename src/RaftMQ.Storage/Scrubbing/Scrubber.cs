@@ -6,7 +6,7 @@ namespace RaftMQ.Storage.Scrubbing;
 /// covers body files, snapshots, and all log segments except the current segment. Files that are deleted or replaced during a
 /// pass are skipped.
 /// </summary>
-public sealed class Scrub(IFileSystem files, WriteAheadLog log, BodyStore bodies, SnapshotStore snapshots, WalOptions sizes)
+public sealed class Scrubber(IFileSystem files, WriteAheadLog log, BodyStore bodies, SnapshotStore snapshots, WalOptions sizes)
 {
     private readonly Queue<FileCheck> _remaining = new();
     private readonly ReadBuffer _buffer = new();

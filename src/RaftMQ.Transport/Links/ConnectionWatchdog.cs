@@ -4,7 +4,7 @@ namespace RaftMQ.Transport.Links;
 /// Closes stalled connections. One timer checks all connections, so that reads and writes need no timers. A timeout may fire
 /// late, by at most a quarter of its duration.
 /// </summary>
-internal sealed class ConnectionWatch(PeerTimeouts timeouts)
+internal sealed class ConnectionWatchdog(PeerTimeouts timeouts)
 {
     private readonly ConcurrentDictionary<PeerConnection, byte> _connections = [];
 

@@ -6,7 +6,7 @@ using RaftMQ.Testing.Processes;
 namespace RaftMQ.Server.Tests.Hosting;
 
 /// <summary>A node whose addresses or certificates cannot be used when it starts, for example after a reboot.</summary>
-public sealed class StartWaitTests : NodeProcessTestBase
+public sealed class StartRetryTests : NodeProcessTestBase
 {
     [CiFact]
     public async Task A_node_waits_for_a_client_port_in_use()
