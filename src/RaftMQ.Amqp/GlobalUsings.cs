@@ -9,7 +9,6 @@ global using RaftMQ.Amqp.Channels;
 global using RaftMQ.Amqp.Connections;
 global using RaftMQ.Amqp.Wire;
 global using RaftMQ.Broker;
-global using RaftMQ.Broker.Cluster;
 global using RaftMQ.Broker.Consumers;
 global using RaftMQ.Broker.Publishing;
 global using RaftMQ.Broker.Security;

@@ -84,3 +84,26 @@ public interface IListedClient
     /// <returns>False if the channel does not exist.</returns>
     bool CloseChannel(int number, string reason);
 }
+
+/// <summary>An AMQP channel.</summary>
+/// <param name="Prefetch">The prefetch count for each consumer; 0 for none.</param>
+/// <param name="SharedPrefetch">The prefetch count for all consumers together; 0 for none.</param>
+/// <param name="Unsettled">The messages that were sent to the client and are not settled.</param>
+public sealed record ChannelDetails(
+    int Number, bool HasConfirms, bool IsTransactional, int Prefetch, int SharedPrefetch, int Unsettled, int ConsumerCount,
+    List<ConsumerDetails> Consumers);
+
+/// <summary>An AMQP consumer.</summary>
+/// <param name="Id">The id of the consumer within the run of its node.</param>
+/// <param name="Queue">The name of its queue.</param>
+/// <param name="Prefetch">The prefetch count that the client has set; 0 for none.</param>
+/// <param name="Arguments">An encoded field table.</param>
+public sealed record ConsumerDetails(
+    uint Id, string Tag, string Queue, bool AutoAck, bool IsExclusive, int Prefetch, ReadOnlyMemory<byte> Arguments)
+{
+    /// <summary>Whether this is the single active consumer of its queue; null if the queue serves all consumers.</summary>
+    public bool? IsSingleActive { get; init; }
+
+    /// <summary>How long the consumer may hold a message, in milliseconds; null for no limit.</summary>
+    public long? TimeoutMs { get; init; }
+}

@@ -7,7 +7,13 @@ public sealed partial class MessageBroker
     /// Completes when the first user and the definitions exist. Until then the node is not ready, and logins wait. So a client
     /// that comes early is not told that its password is wrong, or that its queue is missing.
     /// </summary>
-    public Task Setup { internal get; init; } = Task.CompletedTask;
+    public Task Setup { private get; init; } = Task.CompletedTask;
+
+    /// <summary>Why clients should not be sent to this node; null if the node is ready.</summary>
+    /// <param name="isStopping">Whether the node drains its clients.</param>
+    public Problem? WhyNotReady(bool isStopping = false) =>
+        Readiness.WhyNotReady(Node.Status, Configuration.Replica.Forward, isStopping)
+        ?? (Setup.IsCompleted ? null : new Problem(Reason.NotReady, "it creates its first user or imports its definitions"));
 
     /// <summary>Creates the missing first accounts, and opens a session in which the node may do everything.</summary>
     /// <returns>The session, and whether the cluster had users before, so that the first user was not created.</returns>
@@ -34,7 +40,7 @@ public sealed partial class MessageBroker
         cancellation.ThrowIfCancellationRequested();
         if (!Setup.IsCompleted)
         {
-            throw new ProblemException((Monitor.WhyNotReady() ?? new Problem(Reason.NotReady)) with { IsOfAccessCheck = true });
+            throw new ProblemException((WhyNotReady() ?? new Problem(Reason.NotReady)) with { IsOfAccessCheck = true });
         }
     }
 

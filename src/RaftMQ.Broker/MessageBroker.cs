@@ -8,15 +8,21 @@ namespace RaftMQ.Broker;
 /// </summary>
 public sealed partial class MessageBroker
 {
+    /// <summary>The maximum size of one request with all its parts, in bytes. A request must fit into one log entry.</summary>
+    public const int MaxRequestBytes = LogEntry.MaxPayloadBytes;
+
     private readonly Logins _logins;
     private readonly FirstAccounts _firstAccounts;
     private readonly WeakHashes _weakHashes;
 
     /// <summary>Creates the broker of a node. The node may start later.</summary>
     /// <param name="auditLog">Records changes and refusals.</param>
-    public MessageBroker(IQueueService node, AccessOptions options, ILogger auditLog)
+    public MessageBroker(IQueueService node, NodeOptions configuration, AccessOptions options, ILogger auditLog)
     {
-        (Node, Options, Clock) = (node, options, node.Clock);
+        (Node, Configuration, Options, Clock) = (node, configuration, options, node.Clock);
+        Peers = new PeerRpc(node, configuration.Node.Value);
+        Changes = new ClusterChanges(node, configuration, Peers);
+        RemoteClients = new RemoteClients(Peers, Clients, configuration.Node.Value);
         StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(auditLog, node, Clock);
         Passwords = new Passwords(options.PasswordIterations);
@@ -48,7 +54,22 @@ public sealed partial class MessageBroker
     /// </summary>
     public ConnectionLease? Serving => Node.Status.Serving;
 
+    /// <summary>The version of the program.</summary>
+    public string Version { get; init; } = "0.0.0";
+
+    /// <summary>The id of the cluster in 32 hexadecimal digits; null while the node is uninitialised.</summary>
+    public string? ClusterId => Node.Status.Cluster is { IsSet: true } id ? id.ToString() : null;
+
     internal IQueueService Node { get; }
+
+    /// <summary>The limits in these options apply until the node knows the cluster's limits.</summary>
+    internal NodeOptions Configuration { get; }
+
+    internal PeerRpc Peers { get; }
+
+    internal ClusterChanges Changes { get; }
+
+    internal RemoteClients RemoteClients { get; }
 
     internal SessionIds SessionIds { get; } = new();
 
@@ -73,6 +94,9 @@ public sealed partial class MessageBroker
     /// such messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
     /// </summary>
     internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
+
+    /// <summary>Calls other nodes through a channel, and responds to their calls. Call this once the node has started.</summary>
+    public void Connect(PeerRpcChannel channel) => (Peers.Send, channel.Responder) = (channel.AskAsync, Peers.RespondAsync);
 
     /// <summary>Whether a linearizable read succeeds, so that a login can be checked. False if the node is cut off.</summary>
     public async Task<bool> ReachesLeaderAsync() =>

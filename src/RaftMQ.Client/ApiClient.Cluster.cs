@@ -136,8 +136,6 @@ internal sealed partial class ApiClient
         return reply.Status switch
         {
             HttpStatusCode.OK => reply with { Kind = ReplyKind.Done },
-            HttpStatusCode.TemporaryRedirect =>
-                Retry(found.Unreached ?? $"node {cluster.Leader} leads, but does not report it yet"),
             null when reply.ExitCode.NeedsPerson => reply,
             null or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout =>
                 Retry(ExplainNoLeader(problem, cluster)),

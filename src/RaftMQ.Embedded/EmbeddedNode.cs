@@ -113,7 +113,7 @@ public sealed class EmbeddedNode
     internal async Task<bool> ServesAsync(EmbeddedNode leader)
     {
         if (Host is not { Broker: MessageBroker broker, Node.Status: { Serving.HasEnded: false } status }
-            || status.Leader?.Value != leader.Id || broker.Monitor.WhyNotReady() is not null)
+            || status.Leader?.Value != leader.Id || broker.WhyNotReady() is not null)
         {
             return false;
         }

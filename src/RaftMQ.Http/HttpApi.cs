@@ -21,7 +21,8 @@ public static class HttpApi
         .ConfigureHttpJsonOptions(json => HttpJson.Configure(json.SerializerOptions))
         .AddScoped(_ => new ApiRequest())
         .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Service)
-        .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!);
+        .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Session!)
+        .AddScoped(scope => scope.GetRequiredService<ApiRequest>().Monitor);
 
     /// <summary>Handles all requests of an application.</summary>
     /// <param name="logger">The logger for internal errors.</param>

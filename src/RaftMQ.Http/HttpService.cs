@@ -4,16 +4,13 @@ namespace RaftMQ.Http;
 public sealed class HttpService : IHttpLoad
 {
     /// <summary>Creates the service, and adds its load to the status of the node.</summary>
-    public HttpService(MessageBroker broker, ClientConnections connections)
+    public HttpService(MessageBroker broker, NodeMonitor monitor, ClientConnections connections)
     {
-        (Access, Connections) = (broker, connections);
+        (Access, Monitor, Connections) = (broker, monitor, connections);
         Bodies = new RequestReader(connections.Options.MaxLargeBodyBytes, connections.Options.SlowClientTimeout, broker.Clock);
         Lists = new ListGate(connections.Options, broker.Clock);
-        broker.Monitor.Http = this;
+        monitor.Http = this;
     }
-
-    /// <summary>The scheme of the client addresses of all members.</summary>
-    public string Scheme { get; init; } = Uri.UriSchemeHttp;
 
     /// <summary>
     /// Allows one import at a time, because each holds a copy of the definitions. The limit of connections bounds the queue.
@@ -35,7 +32,7 @@ public sealed class HttpService : IHttpLoad
         new("http.maxLargeBodyBytes", Bodies.LargeBytes, Connections.Options.MaxLargeBodyBytes),
     ];
 
-    internal NodeMonitor Monitor => Access.Monitor;
+    internal NodeMonitor Monitor { get; }
 
     internal ClientConnections Connections { get; }
 

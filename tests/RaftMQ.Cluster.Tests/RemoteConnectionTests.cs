@@ -26,7 +26,7 @@ public sealed class RemoteConnectionTests
 
         await UntilAsync([asked], overview => overview.Problems.Count == 0 && overview.Nodes.All(node => node.DiskBytes > 0));
         await CloseConnectionAsync(asked, other.Id, amqpPort: ports[(3 * other.Id) - 1]);
-        (await asked.SendAsync(HttpMethod.Put, "/v1/cluster/leader?forward=true", To(other), null)).Body.ShouldBe("{}");
+        (await asked.SendAsync(HttpMethod.Put, "/v1/cluster/leader", To(other), null)).Body.ShouldBe("{}");
         await cluster.UntilLeadsAsync(other.Id);
 
         cluster.Kill(other.Id);

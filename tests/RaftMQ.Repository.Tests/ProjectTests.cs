@@ -20,13 +20,20 @@ public sealed partial class ProjectTests
         ["Transport"] = ["Node", "Replica", "Storage", "Consensus"],
         ["Contracts"] = [],
         ["Broker"] = ["Node", "Replica", "Queues", "Contracts", "Consensus"],
-        ["Http"] = ["Broker", "Node", "Queues", "Contracts"],
+        ["Monitoring"] = ["Broker", "Node", "Replica", "Queues", "Contracts", "Consensus"],
+        ["Http"] = ["Monitoring", "Broker", "Node", "Queues", "Contracts"],
         ["Amqp"] = ["Broker", "Node", "Queues", "Contracts"],
         ["Client"] = ["Contracts"],
         ["Server"] =
-            ["Client", "Amqp", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        [
+            "Client", "Amqp", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
+            "Replica", "Storage", "Queues", "Consensus",
+        ],
         ["Cli"] =
-            ["Server", "Client", "Http", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
+        [
+            "Server", "Client", "Http", "Monitoring", "Broker", "Node", "Transport", "Contracts",
+            "Replica", "Storage", "Queues", "Consensus",
+        ],
         ["Embedded"] =
             ["Server", "Client", "Broker", "Node", "Transport", "Contracts", "Replica", "Storage", "Queues", "Consensus"],
         ["Bench"] = ["Amqp", "Storage", "Queues", "Consensus"],

@@ -64,7 +64,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         new("raftmq_version", connection.Shares.Broker.Version),
         new("platform", ".NET"),
         new("node", _options.NodeName),
-        new("cluster_name", connection.Shares.Broker.Monitor.ClusterId ?? ""),
+        new("cluster_name", connection.Shares.Broker.ClusterId ?? ""),
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 

@@ -1,34 +1,34 @@
 namespace RaftMQ.Broker.Cluster;
 
-/// <summary>Changes the members or the leader. Only the leader executes a change, and every change is idempotent.</summary>
+/// <summary>
+/// Changes the members or the leader. Only the leader executes a change, so a follower forwards it. Every change is idempotent.
+/// </summary>
 internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, PeerRpc peers)
 {
-    /// <summary>
-    /// Executes a change on this node. A follower forwards the change to the leader, or returns the leader's address.
-    /// </summary>
-    /// <param name="forward">Whether a follower forwards the change. A web page cannot follow a redirect to another node.</param>
+    private readonly PeerRpc.Method<ForwardedChange, ChangeVerdict> _change = peers.Define<ForwardedChange, ChangeVerdict>(
+        "change", PeerJson.Default, async forwarded => forwarded.ToChange() is { } change
+            ? ChangeVerdict.Of(await queues.ChangeAsync(change, CancellationToken.None))
+            : null);
+
     /// <exception cref="ProblemException">The change was refused, or its outcome is unknown.</exception>
-    public async Task<ChangeReply> ExecuteAsync(ClusterChange change, bool forward, CancellationToken cancellation)
+    public async Task ExecuteAsync(ClusterChange change, CancellationToken cancellation)
     {
         ChangeResult result = await queues.ChangeAsync(change, cancellation);
-        Member? leader = result is { Outcome: ChangeOutcome.NotLeader, Leader: { } known } && known != options.Node
-            ? queues.Status.Membership?.Find(known) : null;
-        if (leader is not null && !forward)
+        ChangeVerdict verdict = result is { Outcome: ChangeOutcome.NotLeader, Leader: { } leader } && leader != options.Node
+            ? await ForwardAsync(change, leader)
+            : ChangeVerdict.Of(result);
+        if (ProblemOf(verdict) is { } problem)
         {
-            return new ChangeReply(leader.ClientAddress);
+            throw new ProblemException(problem);
         }
-
-        ChangeVerdict verdict = leader is null ? ChangeVerdict.Of(result) : await ForwardAsync(change, leader.Node);
-        return ProblemOf(verdict) is { } problem ? throw new ProblemException(problem) : new ChangeReply(null);
     }
 
     private async Task<ChangeVerdict> ForwardAsync(ClusterChange change, NodeId leader)
     {
         // The leader replies within its own request timeout, so wait one second longer than that.
         var timeout = TimeSpan.FromMilliseconds(options.Replica.RequestTimeoutMilliseconds + 1_000);
-        PeerResponse reply =
-            await peers.AskAsync(leader.Value, new PeerQuestion { Change = ForwardedChange.Of(change) }, timeout);
-        return reply.Change ?? new ChangeVerdict(reply.WasNotSent ? ChangeOutcome.NotLeader : ChangeOutcome.OutcomeUnknown, null);
+        PeerReply<ChangeVerdict> reply = await _change.CallAsync(leader.Value, ForwardedChange.Of(change), timeout);
+        return reply.Value ?? new ChangeVerdict(reply.WasSent ? ChangeOutcome.OutcomeUnknown : ChangeOutcome.NotLeader, null);
     }
 
     private Problem? ProblemOf(ChangeVerdict verdict) => verdict.Outcome switch
@@ -42,11 +42,6 @@ internal sealed class ClusterChanges(IQueueService queues, NodeOptions options, 
         _ => new Problem(Reason.OutcomeUnknown),
     };
 }
-
-/// <summary>The result of a change of the cluster that was not refused.</summary>
-/// <param name="RedirectTo">The leader's client address, if the client must send the change there; null if the change was
-/// executed.</param>
-public readonly record struct ChangeReply(string? RedirectTo);
 
 /// <summary>A change that a follower forwards to the leader.</summary>
 /// <param name="Kind">transfer, add, replace, move or remove.</param>

@@ -12,9 +12,6 @@ namespace RaftMQ.Broker;
 /// </remarks>
 public sealed partial class BrokerSession
 {
-    /// <summary>The outcome of a successful request in the audit log.</summary>
-    private const string Done = "done";
-
     private readonly MessageBroker _broker;
     private readonly IClientConnection _connection;
 
@@ -48,17 +45,23 @@ public sealed partial class BrokerSession
     /// <summary>The id under which the cluster knows a client that stays connected; 0 for all other clients.</summary>
     public uint Id { get; private set; }
 
+    public ClusterSession Cluster => new(this);
+
+    internal MessageBroker Broker => _broker;
+
+    internal IClientConnection Connection => _connection;
+
     internal IQueueService Node => _broker.Node;
 
     internal TimeProvider Clock => _broker.Clock;
 
-    private CancellationToken Aborted => _connection.Aborted;
+    internal CancellationToken Aborted => _connection.Aborted;
 
     /// <summary>
     /// Executes an operation. <paramref name="name"/> appears in the text of a refusal. It is usually the queue's name, and may
     /// be empty.
     /// </summary>
-    private ValueTask<OperationResult> ExecuteAsync<T>(T operation, string name, string? key = null)
+    internal ValueTask<OperationResult> ExecuteAsync<T>(T operation, string name, string? key = null)
         where T : IOperation => ExecuteAsync(operation, Usual(name), key);
 
     private async ValueTask<OperationResult> ExecuteAsync<T>(
@@ -70,31 +73,6 @@ public sealed partial class BrokerSession
     private async ValueTask<OperationResult> SubmitAsync(
         QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null) =>
         await Caller.SubmitAsync(FromConnection(request), consumer, cancellation);
-
-    /// <summary>
-    /// Checks the role, executes an action, and writes its outcome to the audit log. For actions that do not go through the queue
-    /// engine.
-    /// </summary>
-    /// <param name="work">Returns the outcome: <see cref="Done"/>, or the error code of a <see cref="Reason"/>.</param>
-    private async Task AuditAsync(UserRole role, Func<Task<string>> work)
-    {
-        await Caller.RequireAsync(role, Aborted);
-        (string action, string target) = _connection.DescribeRequest();
-        string outcome = "unknown";
-        try
-        {
-            outcome = await work();
-        }
-        catch (ProblemException refused)
-        {
-            outcome = refused.Problem.Reason.Token;
-            throw;
-        }
-        finally
-        {
-            _broker.Audit.Record(Caller, action, target, outcome);
-        }
-    }
 
     /// <summary>Returns the result if the request was executed. Otherwise throws a <see cref="ProblemException"/>.</summary>
     private OperationResult Accept(in OperationResult result, Explain explain) =>
@@ -127,12 +105,12 @@ public sealed partial class BrokerSession
     private Explain OfExchange(Utf8Text name) => (in result) => Outcomes.ProblemOfExchange(result, $"{name}", Node.Status);
 
     /// <summary>Reads a small part of the state, in a time that does not grow with the state.</summary>
-    private async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
+    internal async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
         ValueOf(await Node.ReadAsync(read, Aborted));
 
     /// <summary>Runs a read whose time grows with the state. <see cref="ScanLimiter"/> limits these reads.</summary>
     /// <param name="isLarge">Whether the result may be large. The protocol then reserves memory for its response first.</param>
-    private Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
+    internal Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
 
     private async Task<TValue> ScanAsync<TFound, TValue>(
@@ -174,11 +152,11 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Requires that the client may see the queues, exchanges and policies of a virtual host.</summary>
-    private ValueTask RequireVisibleAsync(uint virtualHost) =>
+    internal ValueTask RequireVisibleAsync(uint virtualHost) =>
         Caller.Role >= UserRole.Monitor ? ValueTask.CompletedTask : Caller.RequireVirtualHostAsync(virtualHost, Aborted);
 
     /// <summary>Lists the items of one virtual host with a scan. Null means all virtual hosts that the client may see.</summary>
-    private async Task<T[]> ListAsync<T>(
+    internal async Task<T[]> ListAsync<T>(
         uint? virtualHost, Func<QueueEngine, IEnumerable<T>> all, Func<T, uint> virtualHostOf, bool isLarge = true)
     {
         if (virtualHost is { } only)

@@ -13,8 +13,7 @@ internal static class ClusterEndpoints
         state.MapGet("/v1/cluster/limits", GetLimits).AndHead().Requires(Requirement.User);
         state.MapPatch("/v1/cluster/limits", ChangeLimitsAsync).Requires(Requirement.Operator);
 
-        RouteGroupBuilder changes = routes.MapFeature("Cluster")
-            .WithMetadata(_bodyLimit, new ProducesResponseTypeMetadata(StatusCodes.Status307TemporaryRedirect, typeof(void)));
+        RouteGroupBuilder changes = routes.MapFeature("Cluster").WithMetadata(_bodyLimit);
         changes.MapPut("/v1/cluster/leader", TransferLeadershipAsync).Requires(Requirement.Operator);
         changes.MapPut("/v1/cluster/members/{node}", AddMemberAsync).Requires(Requirement.Admin);
         changes.MapPatch("/v1/cluster/members/{node}", MoveMemberAsync).Requires(Requirement.Admin);
@@ -22,11 +21,11 @@ internal static class ClusterEndpoints
     }
 
     /// <summary>Show the members and the leader, as this node knows them.</summary>
-    internal static async Task<Ok<ClusterReport>> GetClusterAsync(BrokerSession session) =>
-        TypedResults.Ok(await session.GetClusterAsync());
+    internal static async Task<Ok<ClusterReport>> GetClusterAsync(MonitorSession monitor) =>
+        TypedResults.Ok(await monitor.GetClusterAsync());
 
     /// <summary>Show the current limits of the cluster.</summary>
-    internal static Ok<ClusterLimitValues> GetLimits(BrokerSession session) => ResponseOf(session.GetClusterLimits());
+    internal static Ok<ClusterLimitValues> GetLimits(BrokerSession session) => ResponseOf(session.Cluster.GetLimits());
 
     /// <summary>Change the limits that the body names.</summary>
     /// <response code="200">All limits of the cluster, after the change.</response>
@@ -34,51 +33,42 @@ internal static class ClusterEndpoints
     {
         ClusterLimitValues values = body.Value.Count > 0 ? body.Value : throw FieldRule.Refused(
             null, Reason.MissingField, "the body names no limit", $"send {JsonBody.ExampleOf<ClusterLimitValues>()}");
-        return ResponseOf(await session.ChangeClusterLimitsAsync(
+        return ResponseOf(await session.Cluster.ChangeLimitsAsync(
             from limit in ClusterLimits.All
             where values.ContainsKey(ClusterLimits.NameOf(limit))
             select (limit, (long)values[ClusterLimits.NameOf(limit)])));
     }
 
     /// <summary>Transfer leadership.</summary>
-    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">Leadership was transferred.</response>
-    /// <response code="307">Another node leads; Location has its address.</response>
-    internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> TransferLeadershipAsync(
-        HttpContext context, BrokerSession session, JsonBody<TransferLeadershipRequest> body, bool forward = false) =>
-        ResponseOf(context, await session.TransferLeadershipAsync(body.Value.Node, forward));
+    internal static Task<Ok<EmptyResponse>> TransferLeadershipAsync(
+        BrokerSession session, JsonBody<TransferLeadershipRequest> body) =>
+        ResponseOfAsync(session.Cluster.TransferLeadershipAsync(body.Value.Node));
 
     /// <summary>Add a member, or let it replace another member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
-    /// <response code="307">Another node leads; Location has its address.</response>
-    internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> AddMemberAsync(
-        HttpContext context, BrokerSession session, string node, JsonBody<AddMemberRequest> body, bool forward = false) =>
-        ResponseOf(
-            context, await session.AddMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer, body.Value.Replaces, forward));
+    internal static Task<Ok<EmptyResponse>> AddMemberAsync(BrokerSession session, string node, JsonBody<AddMemberRequest> body) =>
+        ResponseOfAsync(session.Cluster.AddMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer, body.Value.Replaces));
 
     /// <summary>Change the addresses of a member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
-    /// <response code="307">Another node leads; Location has its address.</response>
-    internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> MoveMemberAsync(
-        HttpContext context, BrokerSession session, string node, JsonBody<MoveMemberRequest> body, bool forward = false) =>
-        ResponseOf(context, await session.MoveMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer, forward));
+    internal static Task<Ok<EmptyResponse>> MoveMemberAsync(
+        BrokerSession session, string node, JsonBody<MoveMemberRequest> body) =>
+        ResponseOfAsync(session.Cluster.MoveMemberAsync(IdOf(node), body.Value.Client, body.Value.Peer));
 
     /// <summary>Remove a member.</summary>
     /// <param name="node">The id of the node.</param>
-    /// <param name="forward">If true, a follower forwards the change to the leader instead of redirecting the client.</param>
     /// <response code="200">The change has begun.</response>
-    /// <response code="307">Another node leads; Location has its address.</response>
-    internal static async Task<Results<Ok<EmptyResponse>, RedirectHttpResult>> RemoveMemberAsync(
-        HttpContext context, BrokerSession session, string node, bool forward = false) =>
-        ResponseOf(context, await session.RemoveMemberAsync(IdOf(node), forward));
+    internal static Task<Ok<EmptyResponse>> RemoveMemberAsync(BrokerSession session, string node) =>
+        ResponseOfAsync(session.Cluster.RemoveMemberAsync(IdOf(node)));
 
-    private static Results<Ok<EmptyResponse>, RedirectHttpResult> ResponseOf(HttpContext context, ChangeReply reply) =>
-        reply.RedirectTo is not { } leader ? TypedResults.Ok(new EmptyResponse()) : TypedResults.Redirect(
-            $"{ApiRequest.Of(context).Service.Scheme}://{leader}{context.Request.Path}", preserveMethod: true);
+    private static async Task<Ok<EmptyResponse>> ResponseOfAsync(Task change)
+    {
+        await change;
+        return TypedResults.Ok(new EmptyResponse());
+    }
 
     private static Ok<ClusterLimitValues> ResponseOf(EngineLimits limits)
     {

@@ -18,12 +18,15 @@ internal static class ConnectionEndpoints
     /// <param name="offset">How many connections to skip. Offset and limit together are at most 1000.</param>
     /// <param name="limit">The maximum number of connections in the response.</param>
     internal static async Task<Ok<ConnectionList>> ListConnectionsAsync(
-        BrokerSession session, string? search = null, [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
+        MonitorSession monitor, string? search = null, [Range(0, ConnectionList.MaxListed - 1)] int offset = 0,
         [Range(1, ConnectionList.MaxListed)] int limit = 100)
     {
         var rule = new FieldRule(nameof(offset), FieldKind.Number) { Max = ConnectionList.MaxListed - limit };
         rule.RequireNumber("parameter", offset);
-        return TypedResults.Ok(await session.ListConnectionsAsync(search ?? "", offset, limit));
+        ClientList found =
+            await monitor.Clients.ListAsync(new(ClientDepth.Summaries) { Search = search, Limit = offset + limit });
+        return TypedResults.Ok(new ConnectionList(
+            [.. found.Connections.Skip(offset).Take(limit).Select(each => each.ToReport())], found.Total, found.Unreachable));
     }
 
     /// <summary>Close an AMQP connection with its channels and consumers.</summary>
@@ -32,7 +35,7 @@ internal static class ConnectionEndpoints
     internal static async Task<Ok<EmptyResponse>> CloseConnectionAsync(
         BrokerSession session, string connection, string reason = DefaultReason)
     {
-        await session.CloseConnectionAsync(connection, reason);
+        await session.Cluster.CloseConnectionAsync(connection, reason);
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -49,7 +52,7 @@ internal static class ConnectionEndpoints
                 null, Reason.BadValue, "the channel is not a number up to 65535", "GET /v1/connections lists the channels");
         }
 
-        await session.CloseConnectionAsync(connection, reason, id);
+        await session.Cluster.CloseConnectionAsync(connection, reason, id);
         return TypedResults.Ok(new EmptyResponse());
     }
 }

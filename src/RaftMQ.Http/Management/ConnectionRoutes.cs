@@ -22,7 +22,7 @@ internal static class ConnectionRoutes
     private static async Task<ClientList> FindAsync(HttpContext context, ClientDepth depth)
     {
         string? name = context.Request.RouteValues.ContainsKey("connection") ? context.RouteText("connection") : null;
-        ClientList found = await context.Session().ListClientsAsync(new ClientQuery(depth)
+        ClientList found = await context.Monitor().Clients.ListAsync(new ClientQuery(depth)
         {
             VirtualHosts = context.HasHost() ? [(await context.HostAsync()).Id] : null,
             Connection = name,
@@ -53,7 +53,7 @@ internal static class ConnectionRoutes
         int open = name.LastIndexOf(" (", StringComparison.Ordinal);
         ClientList found = open >= 0 && name.EndsWith(')')
             && int.TryParse(name.AsSpan()[(open + 2)..^1], NumberStyles.None, CultureInfo.InvariantCulture, out int number)
-            ? await context.Session().ListClientsAsync(new(ClientDepth.Consumers) { Connection = name[..open], Channel = number })
+            ? await context.Monitor().Clients.ListAsync(new(ClientDepth.Consumers) { Connection = name[..open], Channel = number })
             : new([], []);
         if (ClientJson.ChannelsOf(context, found).ToArray() is not [var first, ..] parts)
         {
@@ -68,7 +68,7 @@ internal static class ConnectionRoutes
     private static async Task ListConsumersAsync(HttpContext context)
     {
         ClientList found =
-            await context.Session().ListConsumerDetailsAsync(context.HasHost() ? (await context.HostAsync()).Id : null);
+            await context.Monitor().Clients.ListConsumerDetailsAsync(context.HasHost() ? (await context.HostAsync()).Id : null);
         await ManagementResponse.SendAsync(
             context, ClientJson.ConsumersOf(context, found), each => each.Consumer.Tag, ClientJson.Of);
     }
@@ -76,7 +76,7 @@ internal static class ConnectionRoutes
     private static async Task CloseAsync(HttpContext context)
     {
         string reason = $"{context.Request.Headers["X-Reason"]}" is { Length: > 0 } sent ? sent : "Closed via management plugin";
-        await context.Session().CloseClientAsync(context.RouteText("connection"), reason);
+        await context.Session().Cluster.CloseConnectionAsync(context.RouteText("connection"), reason);
         ManagementResponse.Done(context);
     }
 

@@ -35,7 +35,7 @@ internal static class HealthRoutes
         checks.MapRead("/below-node-connection-limit", Check(WhyNoConnections));
         checks.MapRead("/ready-to-serve-clients", Check(node => WhyNotReady(node) ?? WhyNoConnections(node)));
         checks.MapRead("/reached-target-cluster-size", Check(
-            node => node.Monitor.ClusterId is null ? "this node waits for the other members to form its cluster" : null));
+            node => node.Access.ClusterId is null ? "this node waits for the other members to form its cluster" : null));
         checks.MapRead("/alarms", CheckAlarmsAsync);
         checks.MapRead("/local-alarms", context => RespondToAlarmsAsync(
             context, context.Service().Monitor.IsDiskFull ? [DiskAlarm(context.Service().Monitor.Node)] : [], "on this node"));
@@ -70,7 +70,7 @@ internal static class HealthRoutes
     }
 
     private static async Task CheckQuorumAsync(HttpContext context) =>
-        Respond(context, await context.Session().WhyQuorumCriticalAsync());
+        Respond(context, await context.Monitor().WhyQuorumCriticalAsync());
 
     private static (string Text, JsonObject Json) DiskAlarm(uint node) =>
         ($"the disk of node {node} is full", new() { ["node"] = NodeRoutes.NameOf(node), ["resource"] = "disk" });
@@ -96,8 +96,8 @@ internal static class HealthRoutes
     /// </summary>
     private static async Task CheckAlarmsAsync(HttpContext context)
     {
-        Task<uint[]> fullDisks = context.Session().ListFullDisksAsync();
-        IEnumerable<(string, JsonObject)> ofLimits = (await context.Session().GetAlarmsAsync()).Select(alarm => (
+        Task<uint[]> fullDisks = context.Monitor().ListFullDisksAsync();
+        IEnumerable<(string, JsonObject)> ofLimits = (await context.Monitor().GetAlarmsAsync()).Select(alarm => (
             alarm.Text,
             new JsonObject
             {

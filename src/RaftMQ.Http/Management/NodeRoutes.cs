@@ -36,7 +36,7 @@ internal static class NodeRoutes
         return Task.CompletedTask;
     }
 
-    private static string ClusterName(HttpContext context) => context.Service().Monitor.ClusterId ?? "";
+    private static string ClusterName(HttpContext context) => context.Service().Access.ClusterId ?? "";
 
     private static async Task OverviewAsync(HttpContext context)
     {
@@ -57,7 +57,7 @@ internal static class NodeRoutes
         };
 
         // Both wait for a node that hangs, so they run at the same time.
-        Task<IEnumerable<(uint Node, OpenPort Port)>> ports = context.Session().ListPortsAsync();
+        Task<IEnumerable<(uint Node, OpenPort Port)>> ports = context.Monitor().ListPortsAsync();
         await Task.WhenAll(StatisticsJson.AddOverviewAsync(context, overview), ports);
         overview["listeners"] = ListenersOf(await ports);
         overview["contexts"] = ContextsOf(await ports);
@@ -107,7 +107,7 @@ internal static class NodeRoutes
     private static async Task ListNodesAsync(HttpContext context)
     {
         Task<bool> lacksMemory = LacksMemoryAsync(context);
-        IReadOnlyList<RosterNode> nodes = await context.Session().ListNodesAsync();
+        IReadOnlyList<NodeState> nodes = await context.Monitor().ListNodesAsync();
         bool hasAlarm = await lacksMemory;
         await ManagementResponse.SendAsync(context, nodes, node => NameOf(node.Node), node => Describe(node, hasAlarm));
     }
@@ -115,7 +115,7 @@ internal static class NodeRoutes
     private static async Task GetNodeAsync(HttpContext context)
     {
         Task<bool> lacksMemory = LacksMemoryAsync(context);
-        RosterNode node = await FindNodeAsync(context);
+        NodeState node = await FindNodeAsync(context);
         JsonObject described = Describe(node, await lacksMemory);
         if (context.Request.Query["memory"] == "true")
         {
@@ -127,18 +127,18 @@ internal static class NodeRoutes
 
     /// <summary>Whether a virtual host gets no more memory. All nodes hold the same state, so this is true of all.</summary>
     private static async Task<bool> LacksMemoryAsync(HttpContext context) =>
-        (await context.Session().GetAlarmsAsync()).Any(alarm => alarm.Resource == ResourceRow.Of(Resource.MemoryBytes).Name);
+        (await context.Monitor().GetAlarmsAsync()).Any(alarm => alarm.Resource == ResourceRow.Of(Resource.MemoryBytes).Name);
 
     /// <summary>
     /// Finds the node in the path. Nagios and other tools can only ask for <c>rabbit@HOST</c>, where HOST is by default the first
     /// label of the address that they connect to. So HOST may name this machine, the host of a member, or the id of a member.
     /// </summary>
-    private static async Task<RosterNode> FindNodeAsync(HttpContext context)
+    private static async Task<NodeState> FindNodeAsync(HttpContext context)
     {
         const string Prefix = "rabbit@";
         string name = context.RouteText("node");
-        IReadOnlyList<RosterNode> nodes = await context.Session().ListNodesAsync();
-        RosterNode[] found = !name.StartsWith(Prefix, StringComparison.Ordinal)
+        IReadOnlyList<NodeState> nodes = await context.Monitor().ListNodesAsync();
+        NodeState[] found = !name.StartsWith(Prefix, StringComparison.Ordinal)
             ? [.. nodes.Where(node => NameOf(node.Node) == name)]
             : IsHost(context.Request.Host.Host) || IsHost(Environment.MachineName) || IsHost("localhost")
             ? [.. nodes.Where(node => node.Node == context.Service().Monitor.Node)]
@@ -150,7 +150,7 @@ internal static class NodeRoutes
     }
 
     /// <summary>Describes a node. A node that has not replied has no figures, as in RabbitMQ.</summary>
-    private static JsonObject Describe(RosterNode node, bool lacksMemory)
+    private static JsonObject Describe(NodeState node, bool lacksMemory)
     {
         var json = new JsonObject
         {

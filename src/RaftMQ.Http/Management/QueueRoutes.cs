@@ -23,8 +23,9 @@ internal static class QueueRoutes
     private static async Task ListAsync(HttpContext context)
     {
         var query = StatisticsQuery.Read(context);
-        (IEnumerable<(QueueWithStatistics Item, string Host)> all, HistoryView history) = await context.Session()
-            .WithHistoryAsync(session => context.ListByHostAsync(session.ListQueuesAsync, each => each.Queue.Name.VirtualHost));
+        (IEnumerable<(QueueWithStatistics Item, string Host)> all, HistoryView history) = await context.Monitor().Statistics
+            .WithHistoryAsync(() =>
+                context.ListByHostAsync(context.Session().ListQueuesAsync, each => each.Queue.Name.VirtualHost));
         query.RequireFewSamples(all.Count());
         await ManagementResponse.SendAsync(
             context,
@@ -38,8 +39,8 @@ internal static class QueueRoutes
     {
         QueueName name = await context.QueueAsync();
         var query = StatisticsQuery.Read(context);
-        (QueueWithStatistics queue, HistoryView history) = await context.Session().WithHistoryAsync(async session =>
-            await session.FindQueueWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
+        (QueueWithStatistics queue, HistoryView history) = await context.Monitor().Statistics.WithHistoryAsync(async () =>
+            await context.Session().FindQueueWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
         JsonObject described =
             StatisticsJson.AddQueue(Describe(context, queue, context.RouteText("vhost")), queue, history, query);
         if (!query.IsDisabled)

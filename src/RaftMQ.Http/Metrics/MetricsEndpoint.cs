@@ -1,4 +1,4 @@
-using RaftMQ.Broker.Metrics;
+using RaftMQ.Monitoring.Metrics;
 
 namespace RaftMQ.Http.Metrics;
 
@@ -26,7 +26,7 @@ internal static class MetricsEndpoint
     /// <remarks>Without parameters: the node, and the totals of all queues. With a parameter: only the selected queues.</remarks>
     /// <param name="queue">Up to 100 names of queues. A name that ends with * is a prefix.</param>
     /// <param name="vhost">Up to 100 names of virtual hosts.</param>
-    internal static async Task GetMetricsAsync(HttpContext context, BrokerSession session, string[]? queue, string[]? vhost)
+    internal static async Task GetMetricsAsync(HttpContext context, MonitorSession monitor, string[]? queue, string[]? vhost)
     {
         HttpResponse response = context.Response;
         RequireKnown(context.Request.Query, "queue", "vhost");
@@ -34,11 +34,11 @@ internal static class MetricsEndpoint
         response.Headers.CacheControl = "no-store";
         if (context.Request.Query.Count > 0)
         {
-            await session.WriteQueueMetricsAsync(new QueueSelection(queue ?? [], vhost ?? []), () => response.BodyWriter);
+            await monitor.WriteQueueMetricsAsync(new QueueSelection(queue ?? [], vhost ?? []), () => response.BodyWriter);
             return;
         }
 
-        ReadOnlyMemory<byte> text = await session.GetMetricsAsync();
+        ReadOnlyMemory<byte> text = await monitor.GetMetricsAsync();
         response.ContentLength = text.Length;
         await response.BodyWriter.WriteAsync(text, context.RequestAborted);
     }
@@ -47,7 +47,7 @@ internal static class MetricsEndpoint
     private static Task WriteForRabbitMqAsync(HttpContext context, bool isDetailed)
     {
         RequireKnown(context.Request.Query, "family", "vhost");
-        return context.Session().WriteRabbitMqMetricsAsync(isDetailed, [.. context.Request.Query["vhost"].OfType<string>()], () =>
+        return context.Monitor().WriteRabbitMqMetricsAsync(isDetailed, [.. context.Request.Query["vhost"].OfType<string>()], () =>
         {
             context.Response.ContentType = PrometheusType;
             context.Response.Headers.CacheControl = "no-store";

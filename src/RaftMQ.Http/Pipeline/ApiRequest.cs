@@ -1,8 +1,8 @@
 namespace RaftMQ.Http.Pipeline;
 
 /// <summary>
-/// The state of one HTTP request. This scoped service provides the handler parameters <see cref="BrokerSession"/> and
-/// <see cref="HttpService"/>.
+/// The state of one HTTP request. This scoped service provides the handler parameters <see cref="BrokerSession"/>,
+/// <see cref="MonitorSession"/> and <see cref="HttpService"/>.
 /// </summary>
 internal sealed class ApiRequest : IClientConnection
 {
@@ -12,6 +12,8 @@ internal sealed class ApiRequest : IClientConnection
 
     /// <summary>The session of the logged-in client; null before the login, and on a route that needs no login.</summary>
     public BrokerSession? Session { get; set; }
+
+    public MonitorSession Monitor => new(Session!, Service.Monitor);
 
     public string Protocol => "http";
 
@@ -72,6 +74,8 @@ internal static class SessionOfRequest
 
     public static BrokerSession Session(this HttpContext context) =>
         ApiRequest.Of(context).Session ?? throw new InvalidOperationException("the route needs no login, so it has no session");
+
+    public static MonitorSession Monitor(this HttpContext context) => ApiRequest.Of(context).Monitor;
 
     public static Caller Caller(this HttpContext context) => context.Session().Caller;
 }

@@ -42,7 +42,7 @@ internal static class QueueEndpoints
     /// <param name="offset">How many queues to skip.</param>
     /// <param name="diagnose">Add what each queue is doing, with its rates.</param>
     internal static async Task<Ok<QueueListResponse>> ListQueuesAsync(
-        BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
+        BrokerSession session, MonitorSession monitor, string? search, [Range(1, 1_000)] int limit = 100, string? after = null,
         [AllowedValues("name", "ready", "held", "delayed", "blocked", "parked", "bytes", "consumers", "published", "accepted")]
         string sort = "name",
         [AllowedValues("asc", "desc")] string order = "asc", [Range(0, int.MaxValue)] int offset = 0, bool diagnose = false)
@@ -61,7 +61,7 @@ internal static class QueueEndpoints
         };
         ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
         IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
-            : (await session.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
+            : (await monitor.Statistics.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
                 .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
         return TypedResults.Ok(new QueueListResponse([.. queues], page.Next, page.Total));
     }
@@ -81,10 +81,11 @@ internal static class QueueEndpoints
 
     /// <summary>Show the counts and settings of a queue.</summary>
     /// <param name="diagnose">Add what the queue is doing, and where its settings come from.</param>
-    internal static async Task<Ok<QueueResponse>> GetQueueAsync(BrokerSession session, string queue, bool diagnose = false)
+    internal static async Task<Ok<QueueResponse>> GetQueueAsync(
+        BrokerSession session, MonitorSession monitor, string queue, bool diagnose = false)
     {
         QueueName name = session.QueueNamed(queue);
-        (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await session.DiagnoseAsync(name)
+        (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await monitor.Statistics.DiagnoseAsync(name)
             : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
@@ -159,11 +160,11 @@ internal static class QueueEndpoints
     /// <param name="limit">The maximum number of consumers in the response.</param>
     /// <param name="clients">Ask their nodes for the names and addresses of the clients.</param>
     internal static async Task<Ok<ConsumerListResponse>> ListConsumersAsync(
-        BrokerSession session, string queue, [Range(1, 1_000)] int limit = 100, bool clients = false)
+        BrokerSession session, MonitorSession monitor, string queue, [Range(1, 1_000)] int limit = 100, bool clients = false)
     {
         QueueName name = session.QueueNamed(queue);
         ListPage<ListedConsumer> page =
-            await (clients ? session.ListNamedConsumersAsync(name, limit) : session.ListConsumersAsync(name, limit));
+            await (clients ? monitor.Clients.ListNamedConsumersAsync(name, limit) : session.ListConsumersAsync(name, limit));
         return TypedResults.Ok(new ConsumerListResponse([.. page.Items.Select(ResponseOf)], page.Total));
     }
 

@@ -24,15 +24,15 @@ internal static class NodeEndpoints
     }
 
     /// <summary>Show the state of this node. The request never waits.</summary>
-    internal static async Task GetNodeAsync(HttpResponse response, BrokerSession session) =>
-        JsonResponse.WriteRecord(response, StatusCodes.Status200OK, await session.GetNodeAsync());
+    internal static async Task GetNodeAsync(HttpResponse response, MonitorSession monitor) =>
+        JsonResponse.WriteRecord(response, StatusCodes.Status200OK, await monitor.GetNodeAsync());
 
     /// <summary>Download everything that the node holds, for raftmq restore.</summary>
     /// <remarks>If the backup is incomplete, the node aborts the connection instead of ending the response.</remarks>
     internal static Task GetBackupAsync(HttpResponse response, BrokerSession session)
     {
         response.ContentType = BackupType;
-        return session.WriteBackupAsync(response.Body);
+        return session.Cluster.WriteBackupAsync(response.Body);
     }
 
     /// <summary>Check that the process is alive.</summary>

@@ -16,8 +16,8 @@ internal static class OverviewEndpoints
 
     /// <summary>Show the problems, the nodes, and the message counts of the cluster.</summary>
     /// <remarks>The overview is at most about a second old, and needs no leader.</remarks>
-    internal static async Task<Ok<Overview>> GetOverviewAsync(BrokerSession session) =>
-        TypedResults.Ok(await session.GetOverviewAsync());
+    internal static async Task<Ok<Overview>> GetOverviewAsync(MonitorSession monitor) =>
+        TypedResults.Ok(await monitor.GetOverviewAsync());
 
     /// <summary>Stream the overview, once a second.</summary>
     /// <remarks>The server-sent events are named "overview" and "queue". The last event is named "end".</remarks>
@@ -25,8 +25,8 @@ internal static class OverviewEndpoints
     /// <param name="vhost">The virtual host of the queue.</param>
     /// <param name="history">Begin with the event "history", which has the samples of the last hour.</param>
     internal static Task StreamOverviewAsync(
-        HttpContext context, BrokerSession session, string? queue = null, string vhost = "/", bool history = false) =>
-        session.WatchAsync(queue, vhost, history, events => SendAsync(context, events));
+        HttpContext context, MonitorSession monitor, string? queue = null, string vhost = "/", bool history = false) =>
+        monitor.WatchAsync(queue, vhost, history, events => SendAsync(context, events));
 
     /// <summary>
     /// Writes the server-sent events. <c>TypedResults.ServerSentEvents</c> is not used: it would change <c>Cache-Control</c>, and

@@ -49,8 +49,15 @@ internal sealed partial class NodeHost : IAsyncDisposable
             plan.Node, plan.WrapNetwork(_network), nodeLogger, happened => ReplicaLog.Write(nodeLogger, happened, plan.Scheme));
         _startup = new NodeStartup(plan, _logger);
         Broker = CreateBroker();
+        Monitor = new NodeMonitor(Broker)
+        {
+            CertificateDaysLeft = () => plan.Certificates?.DaysLeft,
+            Ports = plan.Ports(),
+            Threads = Node.Threads,
+            MaxOpenFiles = OpenFileLimit.OfProcess(),
+        };
         _connections = new ClientConnections(plan.Http);
-        Http = new HttpService(Broker, _connections) { Scheme = plan.Scheme };
+        Http = new HttpService(Broker, Monitor, _connections);
         Amqp = new AmqpHandler(
             Broker,
             plan.Amqp(MemoryShares.AmqpOf(plan.Node) with { MaxConnections = plan.Http.MaxConnections }),
@@ -60,6 +67,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public RaftNode Node { get; }
 
     public MessageBroker Broker { get; }
+
+    public NodeMonitor Monitor { get; }
 
     public HttpService Http { get; }
 
@@ -74,8 +83,8 @@ internal sealed partial class NodeHost : IAsyncDisposable
     {
         BindPeerPort();
         _export = _plan.Otlp is { } otlp ? OtlpExport.Start(otlp, _plan.Node.Node, _logger) : null;
-        _metrics = _plan.MetricsEnabled ? Broker.StartMetrics(_plan.RabbitMqMetrics) : null;
-        _history = _plan.SamplesRates ? Broker.StartHistory(error => LogSampleFailed(_logger, error)) : null;
+        _metrics = _plan.MetricsEnabled ? Monitor.StartMetrics(_plan.RabbitMqMetrics) : null;
+        _history = _plan.SamplesRates ? Monitor.StartHistory(error => LogSampleFailed(_logger, error)) : null;
         var ports = new PortSecurity(_plan, _logger) { Killed = killed };
         _listener = await ClientListener.StartAsync(
             _plan.ListenersOf(Protocol.Http), _connections, UseApi, _logs,
@@ -89,7 +98,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
         }
 
         _status = _plan.StatusSocket is null ? null
-            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Broker.Monitor, _plan.Listeners), _logger);
+            : StatusSocket.Open(_plan.StatusSocket, () => LocalStatus.Of(Monitor, _plan.Listeners), _logger);
     }
 
     /// <summary>Starts the replica on a data folder. The task ends with the steps of <see cref="NodeStartup"/>.</summary>
@@ -98,8 +107,7 @@ internal sealed partial class NodeHost : IAsyncDisposable
     public Task StartAsync(IFileSystem files, StopSignal stop)
     {
         Node.Start(files);
-        Broker.Peers.Connect(Node.Inquiries.AskAsync);
-        Node.Inquiries.Responder = Broker.Peers.RespondAsync;
+        Broker.Connect(Node.Inquiries);
         return _startup.RunAsync(Broker, stop);
     }
 
@@ -164,17 +172,11 @@ internal sealed partial class NodeHost : IAsyncDisposable
             VerifyOpenId = _plan.OpenId.Issuer is null
                 ? _plan.Access.VerifyOpenId : OpenIdProvider.VerifierOf(_plan.OpenId, _logger),
         };
-        var broker = new MessageBroker(_plan.WrapNode(Node), access, _logs.CreateLogger(AuditLog.Category))
+        return new MessageBroker(_plan.WrapNode(Node), _plan.Node, access, _logs.CreateLogger(AuditLog.Category))
         {
-            Configuration = _plan.Node,
             Setup = _startup.Setup,
             Version = ProgramVersion.Number,
         };
-        broker.Monitor.CertificateDaysLeft = () => _plan.Certificates?.DaysLeft;
-        broker.Monitor.Ports = _plan.Ports();
-        broker.Monitor.Threads = Node.Threads;
-        broker.Monitor.MaxOpenFiles = OpenFileLimit.OfProcess();
-        return broker;
     }
 
     private void UseApi(IApplicationBuilder app)

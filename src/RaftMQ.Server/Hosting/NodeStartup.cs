@@ -62,7 +62,7 @@ internal sealed partial class NodeStartup(NodePlan plan, ILogger logger) : IDisp
         }
 
         // A follower of raftmq classroom is never ready, because it does not forward requests.
-        while (broker.Monitor.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader)
+        while (broker.WhyNotReady() is { } problem && problem.Reason != Reason.NotLeader)
         {
             await Task.Delay(PollInterval, TimeProvider.System, cancellation);
         }

@@ -13,7 +13,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
         await _cluster.StartAsync();
         await _cluster.AddUserAsync("anna", "admin");
         await _cluster.SendAsync("PUT /v1/queues/jobs");
-        await _cluster.SendAsync("PUT /v1/cluster/leader?forward=true", new { node = 3 });
+        await _cluster.SendAsync("PUT /v1/cluster/leader", new { node = 3 });
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(2));
         await tab.LogInAsync("anna");
         await Expect(tab.Row("Node 3").First).ToContainTextAsync("leader");
@@ -83,7 +83,7 @@ public sealed class NodeFailureTests(Chromium chromium) : IDisposable
     public async Task Leadership_is_transferred_and_members_are_added_replaced_and_removed_on_a_follower()
     {
         await _cluster.StartAsync();
-        await _cluster.SendAsync("PUT /v1/cluster/leader?forward=true", new { node = 3 });
+        await _cluster.SendAsync("PUT /v1/cluster/leader", new { node = 3 });
         await using Tab tab = await chromium.OpenConsoleAsync(_cluster.Url(1), "cluster");
         ILocator members = tab.Page.Locator("tbody th");
 

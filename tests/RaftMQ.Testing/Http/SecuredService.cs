@@ -4,6 +4,7 @@ using System.Text.Json;
 using RaftMQ.Broker;
 using RaftMQ.Broker.Security;
 using RaftMQ.Http.Connections;
+using RaftMQ.Monitoring;
 using RaftMQ.Queues;
 
 namespace RaftMQ.Testing.Http;
@@ -17,6 +18,8 @@ internal sealed class SecuredService : IAsyncDisposable
     public Service Http { get; private set; } = null!;
 
     public MessageBroker Access => Http.Broker;
+
+    public NodeMonitor Monitor => Http.Monitor;
 
     /// <summary>The clock of tokens and logins. It stands still until a test advances it.</summary>
     public TestClock Clock => Http.Cluster.Clock;

@@ -6,6 +6,7 @@ using RaftMQ.Broker.Security;
 using RaftMQ.Contracts;
 using RaftMQ.Http;
 using RaftMQ.Http.Connections;
+using RaftMQ.Monitoring;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;
@@ -41,6 +42,8 @@ internal sealed class Service(TestCluster cluster, uint node = 1) : IAsyncDispos
     public HttpService Api => cluster.HostOf(node).Http;
 
     public MessageBroker Broker => Api.Access;
+
+    public NodeMonitor Monitor => Api.Monitor;
 
     public ClientConnections Connections => Api.Connections;
 

@@ -14,7 +14,7 @@ internal sealed record TwoNodes(Service Leader, Service Follower) : IAsyncDispos
         {
             // A busy machine must not make a node look silent.
             PeerRpcChannel inquiries = cluster.HostOf(node).Node.Inquiries;
-            cluster.BrokerOf(node).Peers.Connect((to, question, _) => inquiries.AskAsync(to, question, TestCluster.Patience));
+            cluster.BrokerOf(node).Peers.Send = (to, question, _) => inquiries.AskAsync(to, question, TestCluster.Patience);
         }
 
         return new TwoNodes(new Service(cluster, 1), new Service(cluster, 2));

@@ -76,13 +76,13 @@ internal static class StatisticsJson
     /// <summary>Adds what RabbitMQ shows only for a single queue: its consumers, and the timestamp of its head.</summary>
     public static async Task AddQueueDetailsAsync(HttpContext context, JsonObject json, QueueInfo queue)
     {
-        ClientList clients = await context.Session().ListConsumerDetailsAsync(queue);
+        ClientList clients = await context.Monitor().Clients.ListConsumerDetailsAsync(queue);
         ListedConsumerDetails[] consumers = [.. ClientJson.ConsumersOf(context, clients)];
         json["consumer_details"] = new JsonArray([.. consumers.Select(ClientJson.Of)]);
         json["exclusive_consumer_tag"] = queue.Settings.Type == QueueType.Quorum ? null : TagOf(each => each.IsExclusive);
         json["single_active_consumer_tag"] = TagOf(each => each.IsSingleActive == true);
         json["head_message_timestamp"] =
-            queue.Ready + queue.Held == 0 ? null : await context.Session().ReadHeadTimestampAsync(queue.Name);
+            queue.Ready + queue.Held == 0 ? null : await context.Monitor().Statistics.ReadHeadTimestampAsync(queue.Name);
 
         string? TagOf(Func<ConsumerDetails, bool> isWanted) =>
             consumers.Select(each => each.Consumer).FirstOrDefault(isWanted)?.Tag;
@@ -100,7 +100,7 @@ internal static class StatisticsJson
         }
 
         (HostTotals[] hosts, HistoryView history) =
-            await context.Session().WithHistoryAsync(session => session.ListHostTotalsAsync(only));
+            await context.Monitor().Statistics.WithHistoryAsync(() => context.Monitor().Statistics.ListHostTotalsAsync(only));
         query.RequireFewSamples(hosts.Length);
         var byId = hosts.ToDictionary(host => host.Statistics.Id, host => history.Of([host.Statistics]));
         return (json, id) =>
@@ -117,7 +117,7 @@ internal static class StatisticsJson
     /// <summary>Reads the statistics of exchanges. An exchange that nobody has published to has none, as in RabbitMQ.</summary>
     /// <returns>A function that adds the statistics to the object of an exchange.</returns>
     public static async Task<Func<JsonObject, ExchangeInfo, JsonObject>> ReadExchangesAsync(
-        HttpContext context, Func<BrokerSession, Task<ExchangeStatistics[]>> read)
+        HttpContext context, Func<StatisticsSession, Task<ExchangeStatistics[]>> read)
     {
         var query = StatisticsQuery.Read(context);
         if (query.IsDisabled)
@@ -125,7 +125,8 @@ internal static class StatisticsJson
             return (json, _) => json;
         }
 
-        (ExchangeStatistics[] exchanges, HistoryView history) = await context.Session().WithHistoryAsync(read);
+        StatisticsSession session = context.Monitor().Statistics;
+        (ExchangeStatistics[] exchanges, HistoryView history) = await session.WithHistoryAsync(() => read(session));
         query.RequireFewSamples(exchanges.Length);
         var byName = exchanges.Where(each => each.Published > 0).ToDictionary(each => (each.VirtualHost, each.Name));
         return (json, exchange) =>
@@ -144,9 +145,9 @@ internal static class StatisticsJson
     {
         var query = StatisticsQuery.Read(context);
         (HostTotals[] hosts, HistoryView history) =
-            await context.Session().WithHistoryAsync(session => session.ListHostTotalsAsync(null));
+            await context.Monitor().Statistics.WithHistoryAsync(() => context.Monitor().Statistics.ListHostTotalsAsync(null));
         (ClientTotals clients, string[] warnings) =
-            await context.Session().CountClientsAsync(hosts.Select(host => host.Statistics.Id));
+            await context.Monitor().Clients.CountAsync(hosts.Select(host => host.Statistics.Id));
         Array.ForEach(warnings, warning => ManagementResponse.Warn(context, warning));
         json["rates_mode"] = "basic";
         json["disable_stats"] = query.IsDisabled;

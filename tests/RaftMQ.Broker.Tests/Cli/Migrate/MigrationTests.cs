@@ -403,7 +403,7 @@ public sealed class MigrationTests : IAsyncLifetime
         await _target.FillAsync("jobs", []);
 
         // Otherwise the command finds the real HTTP port of the target, and fails over to it.
-        _target.Cluster.BrokerOf(1).Monitor.Ports = [];
+        _target.Cluster.HostOf(1).Monitor.Ports = [];
         using FakeApi api = new FakeApi().On("GET /v1/queues/jobs?vhost=%2F", """{"code":"not-permitted"}""", status)
             .On("GET /v1/queues/jobs?vhost=%2F", $"{await _target.GetAsync("v1/queues/jobs")}");
         api.Fallback = async path => (await _target.GetAsync(path))?.ToJsonString();

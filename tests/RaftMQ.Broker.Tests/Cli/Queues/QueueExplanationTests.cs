@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftMQ.Broker.Status;
 using RaftMQ.Client;
 using RaftMQ.Contracts;
+using RaftMQ.Monitoring.Status;
 
 namespace RaftMQ.Cli.Tests.Queues;
 

@@ -140,10 +140,6 @@ public sealed class ClusterChangeTests
             (reply.Status, reply.Reason).ShouldBe((status, reason));
             reply.Body.ShouldContain(end.Reason is { } refusal ? ChangeRefusalText.Describe(refusal) : "");
         }
-
-        service.Node.ChangeEnds = new ChangeResult(ChangeOutcome.NotLeader, null, new NodeId(2));
-        Reply redirect = await service.Send(HttpMethod.Delete, Path, cancellation: TestContext.Current.CancellationToken);
-        (redirect.Status, redirect.Header("Location")).ShouldBe((307, "http://127.0.0.1:8082/v1/cluster/members/4"));
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 using System.Text;
-using System.Text.Json;
 using RaftMQ.Contracts;
+using RaftMQ.Monitoring.Clients;
 using RaftMQ.Replica.Requests;
 using RaftMQ.Testing.Http;
 
@@ -12,7 +12,7 @@ public sealed class PeerRequestTests
     private const string Addresses = """ "client":"127.0.0.1:8083","peer":"127.0.0.1:7003" """;
 
     [Fact]
-    public async Task A_follower_passes_each_change_on_to_the_leader_if_it_is_asked_to()
+    public async Task A_follower_passes_each_change_on_to_the_leader()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         Service follower = nodes.Follower;
@@ -20,19 +20,18 @@ public sealed class PeerRequestTests
 
         Reply[] replies =
         [
-            await follower.Put("/v1/cluster/leader?forward=true", "{}"),
-            await follower.Put("/v1/cluster/leader?forward=true", """{"node":2}"""),
-            await follower.Put("/v1/cluster/members/3?forward=true", $"{{{Addresses}}}"),
-            await follower.Put("/v1/cluster/members/3?forward=true", $"{{{Addresses},\"replaces\":2}}"),
-            await follower.Patch("/v1/cluster/members/3?forward=true", $"{{{Addresses}}}"),
-            await follower.Delete("/v1/cluster/members/3?forward=true"),
+            await follower.Put("/v1/cluster/leader", "{}"),
+            await follower.Put("/v1/cluster/leader", """{"node":2}"""),
+            await follower.Put("/v1/cluster/members/3", $"{{{Addresses}}}"),
+            await follower.Put("/v1/cluster/members/3", $"{{{Addresses},\"replaces\":2}}"),
+            await follower.Patch("/v1/cluster/members/3", $"{{{Addresses}}}"),
+            await follower.Delete("/v1/cluster/members/3"),
         ];
 
         replies.ShouldAllBe(reply => reply.Status == 200);
         nodes.Leader.Node.Changes.ShouldBe(follower.Node.Changes);
-        (await follower.Delete("/v1/cluster/members/3")).Status.ShouldBe(307);
         nodes.Leader.Node.ChangeEnds = new ChangeResult(ChangeOutcome.Busy, null, null);
-        (await follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.ChangeUnderWay.Token);
+        (await follower.Delete("/v1/cluster/members/3")).Reason.ShouldBe(Reason.ChangeUnderWay.Token);
     }
 
     [Fact]
@@ -41,51 +40,59 @@ public sealed class PeerRequestTests
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).Reason.ShouldBe(Reason.NoSuchConnection.Token);
 
-        nodes.Follower.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
+        nodes.Follower.Broker.Peers.Send = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty);
 
         (await nodes.Follower.Get("/v1/connections")).ShouldRespond(200, """{"connections":[],"total":0,"unreachable":[1]}""");
         (await nodes.Follower.Delete("/v1/connections/1-5-0")).ShouldBeProblem(Reason.OutcomeUnknown, "node 1");
-        (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.OutcomeUnknown.Token);
+        (await nodes.Follower.Delete("/v1/cluster/members/3")).Reason.ShouldBe(Reason.OutcomeUnknown.Token);
     }
 
     [Fact]
     public async Task A_change_that_was_not_sent_is_refused()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
-        nodes.Follower.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null));
+        nodes.Follower.Broker.Peers.Send = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(null);
 
-        (await nodes.Follower.Delete("/v1/cluster/members/3?forward=true")).Reason.ShouldBe(Reason.NoLeader.Token);
+        (await nodes.Follower.Delete("/v1/cluster/members/3")).Reason.ShouldBe(Reason.NoLeader.Token);
     }
 
     [Fact]
-    public async Task A_node_makes_two_lists_of_connections_at_a_time()
+    public async Task A_user_has_sixteen_lists_of_connections_under_way_at_most()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         var response = new TaskCompletionSource<ReadOnlyMemory<byte>?>();
-        nodes.Follower.Broker.Peers.Connect((_, _, _) => response.Task);
-        Task<Reply>[] lists = [.. Enumerable.Range(0, 3).Select(_ => nodes.Follower.Get("/v1/connections"))];
+        int asked = 0;
+        nodes.Follower.Broker.Peers.Send = (_, _, _) =>
+        {
+            Interlocked.Increment(ref asked);
+            return response.Task;
+        };
+        ClusterClients clients = nodes.Follower.Monitor.Clients;
 
-        await nodes.Follower.Cluster.Clock.AdvanceUntilAsync(Task.WhenAny(lists), TimeSpan.FromMilliseconds(200));
+        Task<ClientList>[] lists = [.. Enumerable.Range(0, 20).Select(_ =>
+            clients.InTurnAsync("anna", all => all.ListAsync(new(ClientDepth.Summaries)), CancellationToken.None))];
+
+        asked.ShouldBe(16);
         response.SetResult(null);
-
-        (await Task.WhenAll(lists)).Select(reply => reply.Status).Order().ShouldBe([200, 200, 429]);
-        (await nodes.Follower.Get("/v1/connections")).Status.ShouldBe(200);
+        (await Task.WhenAll(lists)).ShouldAllBe(list => list.Unreachable.Single() == 1);
     }
 
     [Theory]
-    [InlineData("no JSON")]
-    [InlineData("""{"ofALaterVersion":1}""")]
-    [InlineData("""{"connections":{"limit":1}}""")]
-    [InlineData("""{"change":{"kind":"remove","node":0}}""")]
-    [InlineData("""{"change":{"kind":"add","node":3,"client":"no port","peer":"a:1"}}""")]
+    [InlineData("")]
+    [InlineData("change no JSON")]
+    [InlineData("change null")]
+    [InlineData("ofALaterVersion {}")]
+    [InlineData("""clients {"from":null}""")]
+    [InlineData("""count {"key":{}}""")]
+    [InlineData("""change {"kind":"remove","node":0}""")]
+    [InlineData("""change {"kind":"add","node":3,"client":"no port","peer":"a:1"}""")]
     public async Task A_wrong_question_changes_nothing_and_gets_an_empty_response(string question)
     {
         await using Service service = await Service.StartAsync();
 
         byte[] response = await service.Broker.Peers.RespondAsync(Encoding.UTF8.GetBytes(question));
 
-        JsonElement.Parse(response).EnumerateObject().Select(field => field.Value.ValueKind).Distinct()
-            .ShouldBe([JsonValueKind.Null]);
+        response.ShouldBeEmpty();
         service.Node.Changes.ShouldBeEmpty();
     }
 }

@@ -1,5 +1,5 @@
-using RaftMQ.Broker.Status;
 using RaftMQ.Consensus;
+using RaftMQ.Monitoring.Status;
 using RaftMQ.Node;
 using RaftMQ.Queues;
 using RaftMQ.Storage.Identity;
@@ -114,7 +114,7 @@ public sealed class HealthRoutesTests
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("v");
         Service node = cluster[1];
-        node.Broker.Monitor.Ports = [new(PortUse.Amqp, "::", 5671, UsesTls: true), new(PortUse.Management, "::", 15672, false)];
+        node.Monitor.Ports = [new(PortUse.Amqp, "::", 5671, UsesTls: true), new(PortUse.Management, "::", 15672, false)];
 
         (await node.Get(Checks + "port-listener/5671")).ShouldRespond(200, """{"status":"ok","port":5671}""");
         (await node.Get(Checks + "port-listener/5672")).ShouldRespond(
@@ -158,7 +158,7 @@ public sealed class HealthRoutesTests
     public async Task The_check_of_certificates_compares_the_days_that_are_left(string time, int status)
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("v");
-        cluster[1].Broker.Monitor.CertificateDaysLeft = () => 10;
+        cluster[1].Monitor.CertificateDaysLeft = () => 10;
 
         (await cluster[1].Get(Checks + "certificate-expiration/" + time)).Status.ShouldBe(status);
     }
@@ -185,8 +185,8 @@ public sealed class HealthRoutesTests
     public async Task The_overview_lists_the_ports_of_all_nodes_and_its_own_first()
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("vv");
-        cluster[1].Broker.Monitor.Ports = [new(PortUse.Amqp, "0.0.0.0", 5672, false)];
-        cluster[2].Broker.Monitor.Ports = [new(PortUse.Amqp, "::", 5671, true)];
+        cluster[1].Monitor.Ports = [new(PortUse.Amqp, "0.0.0.0", 5672, false)];
+        cluster[2].Monitor.Ports = [new(PortUse.Amqp, "::", 5671, true)];
 
         (await cluster[2].Get("/api/overview")).Json.GetProperty("listeners").GetRawText().ShouldBe(
             """[{"node":"raftmq@2","protocol":"amqp/ssl","ip_address":"::","port":5671,"tls":true},"""
@@ -197,8 +197,8 @@ public sealed class HealthRoutesTests
     public async Task The_overview_has_a_context_for_each_port_of_the_management_API()
     {
         await using ReportedCluster cluster = await ReportedCluster.StartAsync("vv");
-        cluster[1].Broker.Monitor.Ports = [new(PortUse.Amqp, "::", 5672, false), new(PortUse.Http, "::", 8080, false)];
-        cluster[2].Broker.Monitor.Ports = [new(PortUse.Management, "::", 15672, false), new(PortUse.Peers, "::", 7000, false)];
+        cluster[1].Monitor.Ports = [new(PortUse.Amqp, "::", 5672, false), new(PortUse.Http, "::", 8080, false)];
+        cluster[2].Monitor.Ports = [new(PortUse.Management, "::", 15672, false), new(PortUse.Peers, "::", 7000, false)];
 
         (await cluster[2].Get("/api/overview")).Json.GetProperty("contexts").EnumerateArray()
             .Select(each => $"{each.GetProperty("node")} {each.GetProperty("port").GetString()} {each.GetProperty("path")}")
@@ -232,9 +232,9 @@ public sealed class HealthRoutesTests
                     Membership = new Membership(members),
                     UnderstoodByLinked = members.ToDictionary(member => member.Node, _ => ClusterVersions.OfThisProgram),
                 };
-                node.Broker.Peers.Connect(async (to, question, _) => cluster.CanAsk((int)id.Value, (int)to.Value)
+                node.Broker.Peers.Send = async (to, question, _) => cluster.CanAsk((int)id.Value, (int)to.Value)
                     ? await cluster[(int)to.Value].Broker.Peers.RespondAsync(question)
-                    : ReadOnlyMemory<byte>.Empty);
+                    : ReadOnlyMemory<byte>.Empty;
                 cluster.Nodes.Add(node);
             }
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Broker.Status;
+using RaftMQ.Monitoring.Status;
 using RaftMQ.Queues;
 using RaftMQ.Testing.Http;
 
@@ -24,7 +24,7 @@ public sealed class ToolRequestTests
     public async Task Telegraf_gathers_the_overview_the_queues_and_the_exchanges()
     {
         await using Service service = await StartAsync();
-        using IDisposable history = service.Broker.StartHistory(error => Assert.Fail($"{error}"));
+        using IDisposable history = service.Monitor.StartHistory(error => Assert.Fail($"{error}"));
         await Eventually.TrueAsync(
             async () => (await service.Get("/api/queues")).Body.Contains("publish_details", StringComparison.Ordinal),
             () => "the node has no rates");
@@ -62,7 +62,7 @@ public sealed class ToolRequestTests
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
         nodes.Leader.Login = nodes.Follower.Login = "guest:guest";
-        nodes.Follower.Broker.Monitor.MaxOpenFiles = 1 << 20;
+        nodes.Follower.Monitor.MaxOpenFiles = 1 << 20;
         nodes.Follower.Node.Status = nodes.Follower.Node.Status with
         {
             Gauges = nodes.Follower.Node.Status.Gauges with { FreeBytes = 777, MemoryBytes = 55 },
@@ -180,7 +180,7 @@ public sealed class ToolRequestTests
         await using Service service = await StartAsync();
         (await service.Get("/")).Status.ShouldBe(404);
 
-        service.Broker.Monitor.Ports = [new(PortUse.Management, "::", service.Address.Port, false)];
+        service.Monitor.Ports = [new(PortUse.Management, "::", service.Address.Port, false)];
 
         Reply reply = await service.Get("/");
         (reply.Status, reply.Header("Location")).ShouldBe((302, "/console"));
@@ -194,7 +194,7 @@ public sealed class ToolRequestTests
     {
         Service service = await Service.StartAsync(new EngineLimits());
         service.Login = "guest:guest";
-        service.Broker.Monitor.Ports =
+        service.Monitor.Ports =
             [new(PortUse.Amqp, "::", 1, false), new(PortUse.Management, "::", 2, false), new(PortUse.Peers, "::", 3, false)];
         await service.Put("/api/queues/%2F/jobs", """{"durable":true}""");
         await service.Post("/api/exchanges/%2F//publish", """{"routing_key":"jobs","payload":"4711"}""");

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Text;
-using RaftMQ.Broker.Metrics;
 using RaftMQ.Contracts;
+using RaftMQ.Monitoring.Metrics;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Operations;
 using RaftMQ.Replica.Requests;

@@ -29,7 +29,7 @@ public sealed partial class TenantSweepTests : IAsyncLifetime
         _node = await SecuredService.StartAsync();
         await CreateTenantAsync(Own);
         await CreateTenantAsync(Other);
-        await _node.Access.History.SampleAsync();
+        await _node.Monitor.History.SampleAsync();
     }
 
     public async ValueTask DisposeAsync()

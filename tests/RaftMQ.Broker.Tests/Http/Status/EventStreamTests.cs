@@ -15,7 +15,7 @@ public sealed class EventStreamTests
         await service.Put("/v1/queues/jobs");
         using EventReader events = await service.Listen("?queue=jobs");
         (await events.NextAsync("queue")).GetProperty("rates").ValueKind.ShouldBe(JsonValueKind.Null);
-        using IDisposable history = service.Broker.StartHistory(error => Assert.Fail($"{error}"));
+        using IDisposable history = service.Monitor.StartHistory(error => Assert.Fail($"{error}"));
 
         await service.Post("/v1/queues/jobs/messages", """{"body":"m"}""");
 

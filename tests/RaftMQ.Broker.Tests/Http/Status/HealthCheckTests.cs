@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Time.Testing;
 using RaftMQ.Broker;
-using RaftMQ.Broker.Status;
+using RaftMQ.Broker.Cluster;
 using RaftMQ.Consensus;
 using RaftMQ.Http.Connections;
 using RaftMQ.Node;
@@ -43,7 +43,7 @@ public sealed class HealthCheckTests
     {
         NodeStatus status = new() { Phase = phase, Leader = knowsLeader ? new NodeId(2) : null };
 
-        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false)!.Reason.Token.ShouldBe(reason);
+        Readiness.WhyNotReady(status, forwards: true, isStopping: false)!.Reason.Token.ShouldBe(reason);
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class HealthCheckTests
     [InlineData(Role.Follower, "not-leader")]
     public void Where_followers_refuse_requests_only_the_leader_is_ready(Role role, string? reason)
     {
-        Problem? refusal = NodeProblems.WhyNotReady(Serving with { Role = role }, forwards: false, isStopping: false);
+        Problem? refusal = Readiness.WhyNotReady(Serving with { Role = role }, forwards: false, isStopping: false);
 
         refusal?.Reason.Token.ShouldBe(reason);
         (refusal is null).ShouldBe(reason is null);
@@ -61,11 +61,11 @@ public sealed class HealthCheckTests
     public void A_node_that_hears_its_leader_is_not_ready_if_no_leader_hears_it()
     {
         NodeStatus status = Serving with { Serving = new ConnectionLease(TimeProvider.System) };
-        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false).ShouldBeNull();
+        Readiness.WhyNotReady(status, forwards: true, isStopping: false).ShouldBeNull();
 
         status.Serving.End();
 
-        NodeProblems.WhyNotReady(status, forwards: true, isStopping: false)!.Text.ShouldContain("cut off");
+        Readiness.WhyNotReady(status, forwards: true, isStopping: false)!.Text.ShouldContain("cut off");
     }
 
     [Fact]
@@ -121,14 +121,14 @@ public sealed class HealthCheckTests
 
     [Theory]
     [InlineData(null, false)]
-    [InlineData((long)NodeProblems.MaxLagMs, true)]
-    [InlineData(NodeProblems.MaxLagMs + 1L, false)]
+    [InlineData((long)Readiness.MaxLagMs, true)]
+    [InlineData(Readiness.MaxLagMs + 1L, false)]
     public void A_node_may_be_behind_for_a_moment_once_it_has_caught_up(long? behindMs, bool isReady)
     {
         var clock = new FakeTimeProvider();
         NodeStatus status = Serving with { IsCaughtUp = false, Clock = clock, CaughtUpAtMs = clock.NowMs() - behindMs };
 
-        (NodeProblems.WhyNotReady(status, forwards: true, isStopping: false) is null).ShouldBe(isReady);
+        (Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null).ShouldBe(isReady);
     }
 
     [Theory]

@@ -62,7 +62,7 @@ public sealed class OverviewTests
     public async Task A_late_response_is_no_problem_while_the_leader_hears_from_the_node()
     {
         await using TwoNodes nodes = await TwoNodes.StartAsync();
-        nodes.Leader.Broker.Peers.Connect((_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty));
+        nodes.Leader.Broker.Peers.Send = (_, _, _) => Task.FromResult<ReadOnlyMemory<byte>?>(ReadOnlyMemory<byte>.Empty);
 
         Overview overview = await GetAsync(nodes.Leader);
 
@@ -244,7 +244,7 @@ public sealed class OverviewTests
             await FillAsync(service, "jobs", 100 * i, $"?vhost=v{i}");
         }
 
-        using IDisposable history = service.Broker.StartHistory(error => Assert.Fail($"{error}"));
+        using IDisposable history = service.Monitor.StartHistory(error => Assert.Fail($"{error}"));
         await Eventually.TrueAsync(async () => (await GetAsync(service)).Rates is not null, () => "there is no sample");
         await FillAsync(service, "jobs", 5, "?vhost=v1");
         Overview? overview = null;

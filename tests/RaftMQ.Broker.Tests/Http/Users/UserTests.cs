@@ -121,9 +121,9 @@ public sealed class UserTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("/v1/cluster/members/2", "?forward=true", "done")]
+    [InlineData("/v1/cluster/members/2", "", "done")]
     [InlineData("/v1/connections/1-7", "?reason=secret", "no-such-connection")]
-    [InlineData("/api/connections/gone", "", "not-found")]
+    [InlineData("/api/connections/gone", "", "no-such-connection")]
     public async Task Removing_a_member_or_closing_a_connection_is_logged_with_its_outcome(
         string path, string query, string outcome)
     {

@@ -28,7 +28,7 @@ public sealed class SharedPortTests : IAsyncLifetime
     {
         var connections = new ClientConnections(new HttpOptions { MaxConnections = MaxClients });
         _node = await Service.StartAsync();
-        var service = new HttpService(_node.Broker, connections);
+        var service = new HttpService(_node.Broker, _node.Monitor, connections);
         var port = new SharedPort(connections, RespondToPeerAsync, NullLogger.Instance);
         _listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))], connections,

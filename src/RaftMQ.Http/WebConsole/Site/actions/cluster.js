@@ -3,7 +3,7 @@ import { raftmq } from '../lib/command.js';
 import { bytes, time } from '../lib/format.js';
 
 // A follower would redirect to the leader, which is another origin for the browser.
-const memberPath = node => `/v1/cluster/members/${node}?forward=true`;
+const memberPath = node => `/v1/cluster/members/${node}`;
 
 const NEW_NODE = [
     { id: 'node', label: 'Number of the new node', kind: 'number', isRequired: true, isWide: true },
@@ -54,7 +54,7 @@ export const transferLeadership = node => ({
     title: `Transfer leadership to node ${node}`,
     verb: 'Transfer',
     text: 'Requests wait for a moment. No message is lost.',
-    request: () => ({ method: 'PUT', path: '/v1/cluster/leader?forward=true', body: { node } }),
+    request: () => ({ method: 'PUT', path: '/v1/cluster/leader', body: { node } }),
     command: () => raftmq('cluster transfer', [node]),
     done: () => `Node ${node} takes over.`,
 });

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using RaftMQ.Broker.History;
+using RaftMQ.Monitoring.History;
 using RaftMQ.Queues;
 using RaftMQ.Queues.Entries;
 using RaftMQ.Queues.Operations;
@@ -29,7 +29,7 @@ public sealed class HistoryTests : IAsyncLifetime
     [Fact]
     public async Task A_node_takes_samples_without_being_asked_and_reads_no_queue_while_nothing_changes()
     {
-        using IDisposable history = _node.Access.StartHistory(error => Assert.Fail($"{error}"));
+        using IDisposable history = _node.Monitor.StartHistory(error => Assert.Fail($"{error}"));
         await TickAsync();
         int reads = Http.Node.LocalReads;
 
@@ -44,12 +44,12 @@ public sealed class HistoryTests : IAsyncLifetime
 
         Task TickAsync()
         {
-            int before = _node.Access.History.Latest.Moments.Length;
+            int before = _node.Monitor.History.Latest.Moments.Length;
             return Eventually.TrueAsync(HasNewSample, () => "the timer takes no sample");
 
             bool HasNewSample()
             {
-                bool isTaken = _node.Access.History.Latest.Moments.Length > before;
+                bool isTaken = _node.Monitor.History.Latest.Moments.Length > before;
                 _node.Clock.Advance(isTaken ? TimeSpan.Zero : Samples.Interval);
                 return isTaken;
             }
@@ -101,7 +101,7 @@ public sealed class HistoryTests : IAsyncLifetime
             .Show("message_stats.publish", PublishRate, "queue_totals.messages_details.rate", "churn_rates.queue_deleted")
             .ShouldBe("105 1 -19 1");
         await SampleAsync();
-        _node.Access.History.Latest.Series.Keys.Count(subject => subject.Kind == SubjectKind.Queue).ShouldBe(1);
+        _node.Monitor.History.Latest.Series.Keys.Count(subject => subject.Kind == SubjectKind.Queue).ShouldBe(1);
     }
 
     [Fact]
@@ -229,7 +229,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
     private async Task SampleAsync()
     {
-        await _node.Access.History.SampleAsync();
+        await _node.Monitor.History.SampleAsync();
         _node.Clock.Advance(Samples.Interval);
         await Http.SkipTimeAsync((long)Samples.Interval.TotalMilliseconds);
     }

@@ -25,12 +25,12 @@ internal sealed class WatchedCluster(TestCluster cluster) : IAsyncDisposable
         var watched = new WatchedCluster(cluster);
         foreach (MessageBroker broker in cluster.Nodes.Select(id => cluster.HostOf(id).Broker))
         {
-            broker.Peers.Connect(async (node, question, _) =>
+            broker.Peers.Send = async (node, question, _) =>
             {
                 watched.Questions++;
                 return node.Value == watched.Hanging ? ReadOnlyMemory<byte>.Empty
                     : await cluster.HostOf(node.Value).Broker.Peers.RespondAsync(question);
-            });
+            };
         }
 
         return watched;
@@ -53,7 +53,7 @@ internal sealed class WatchedCluster(TestCluster cluster) : IAsyncDisposable
         foreach (uint node in cluster.Nodes)
         {
             await cluster.QueuesOf(node).ReadAsync(_ => true, default);
-            await Eventually.TrueAsync(cluster.HostOf(node).Broker.History.SampleAsync, () => "the node takes no sample");
+            await Eventually.TrueAsync(cluster.HostOf(node).Monitor.History.SampleAsync, () => "the node takes no sample");
         }
 
         cluster.Clock.Advance(TimeSpan.FromSeconds(5));

@@ -49,7 +49,7 @@ internal sealed class MemoryPort : IAsyncDisposable, ILoggerFactory, ILogger
     {
         var port = new MemoryPort { _service = await Service.StartAsync(Limits, access: access) };
         port.Node.IgnoresWaits = true;
-        var api = new HttpService(port._service.Broker, port.Connections);
+        var api = new HttpService(port._service.Broker, port._service.Monitor, port.Connections);
         port._listener = await ClientListener.StartAsync(
             [new Listener(ListenerKind.Client, new IPEndPoint(IPAddress.Loopback, 0))],
             port.Connections, UseApi, port, port.KeepPipeline);

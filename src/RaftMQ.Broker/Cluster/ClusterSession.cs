@@ -1,0 +1,133 @@
+using RaftMQ.Queues.Limits;
+
+namespace RaftMQ.Broker.Cluster;
+
+/// <summary>What a client can do with the cluster: members, leader, limits, backups, and other clients' connections.</summary>
+public sealed class ClusterSession
+{
+    private const int ExampleClientPort = 8080;
+    private const int ExamplePeerPort = 7001;
+
+    private readonly BrokerSession _session;
+    private readonly MessageBroker _broker;
+
+    internal ClusterSession(BrokerSession session) => (_session, _broker) = (session, session.Broker);
+
+    /// <summary>Needs the role operator.</summary>
+    /// <param name="node">The id of the next leader; null for the node with the most complete log.</param>
+    public Task TransferLeadershipAsync(uint? node) =>
+        ChangeAsync(UserRole.Operator, () => new LeadershipTransfer(node is { } id ? new NodeId(id) : null));
+
+    /// <summary>Adds a member, which may replace another member. Needs the role admin.</summary>
+    public Task AddMemberAsync(uint node, string client, string peer, uint? replaces) => ChangeAsync(UserRole.Admin, () =>
+    {
+        RequireAddresses(client, peer);
+        var member = new Member(new NodeId(node), 0, peer, client);
+        return replaces is { } old ? new MemberReplacement(new NodeId(old), member) : new MemberAddition(member);
+    });
+
+    /// <summary>
+    /// Changes the addresses of a member. Needs the role admin, because <c>raftmq</c> commands will send their credentials to the
+    /// new addresses.
+    /// </summary>
+    public Task MoveMemberAsync(uint node, string client, string peer) => ChangeAsync(UserRole.Admin, () =>
+    {
+        RequireAddresses(client, peer);
+        return new MemberMove(new NodeId(node), peer, client);
+    });
+
+    /// <summary>Needs the role admin.</summary>
+    public Task RemoveMemberAsync(uint node) => ChangeAsync(UserRole.Admin, () => new MemberRemoval(new NodeId(node)));
+
+    /// <summary>The limits of the cluster, from the log entries that this node has applied. Never waits.</summary>
+    public EngineLimits GetLimits() =>
+        _broker.Node.Status.Limits ?? throw new ProblemException(Outcomes.NoLeader(_broker.Node.Status));
+
+    /// <returns>All limits after the change.</returns>
+    public async Task<EngineLimits> ChangeLimitsAsync(IEnumerable<(EngineLimit Limit, long Value)> values)
+    {
+        var changes = new LimitChanges();
+        EngineLimits changed = _broker.Limits;
+        foreach ((EngineLimit limit, long value) in values)
+        {
+            changes.Set(limit, value);
+            changed = changed.With(limit, value);
+        }
+
+        if (ClusterLimits.CheckMaxBytes(changed) is { } wrong)
+        {
+            throw new ProblemException(new Problem(Reason.BadLimit, $"the setting limits.maxBytes: {wrong}"));
+        }
+
+        await _session.ExecuteAsync(new ChangeLimits(changes), "");
+        return _broker.Limits;
+    }
+
+    /// <summary>Closes an AMQP connection on any node, or one of its channels. Needs the role operator.</summary>
+    /// <param name="id">The connection's id, the id of its session, or its name.</param>
+    /// <param name="reason">The text that the client of the closed connection receives.</param>
+    public Task CloseConnectionAsync(string id, string reason, int? channel = null) =>
+        AuditAsync(UserRole.Operator, () => _broker.RemoteClients.CloseAsync(new ConnectionClose(id, reason, channel)));
+
+    /// <summary>Writes a backup of the node's data, as a file for <c>raftmq restore</c>. Needs the role admin.</summary>
+    /// <exception cref="ProblemException">The backup could not begin, or the written data is incomplete.</exception>
+    public Task WriteBackupAsync(Stream output) => AuditAsync(UserRole.Admin, () => CopyBackupAsync(output));
+
+    private async Task CopyBackupAsync(Stream output)
+    {
+        try
+        {
+            await foreach (ReadOnlyMemory<byte> chunk in _broker.Node.BackupAsync(_session.Aborted))
+            {
+                await output.WriteAsync(chunk, _session.Aborted);
+            }
+        }
+        catch (BackupEndedException ended)
+        {
+            LimitReached limit = ended.Outcome == RequestOutcome.Overloaded ? new LimitReached(NodeLimit.Backups, 1) : default;
+            var result = new OperationResult(ended.Outcome, null) { Limit = limit };
+            throw new ProblemException(Outcomes.ProblemOf(result, "", _broker.Node.Status) ?? new Problem(Reason.Internal));
+        }
+    }
+
+    private static void RequireAddresses(string client, string peer)
+    {
+        try
+        {
+            if (HostPort.ParseReachable(client, ExampleClientPort) == HostPort.ParseReachable(peer, ExamplePeerPort))
+            {
+                throw new ProblemException(new Problem(Reason.BadMember, $"{client} cannot be both addresses"));
+            }
+        }
+        catch (FormatException wrong)
+        {
+            throw new ProblemException(new Problem(Reason.BadMember, wrong.Message));
+        }
+    }
+
+    /// <param name="validChange">Validates and creates the change. A refusal in this function is audited, too.</param>
+    private Task ChangeAsync(UserRole role, Func<ClusterChange> validChange) =>
+        AuditAsync(role, () => _broker.Changes.ExecuteAsync(validChange(), _session.Aborted));
+
+    /// <summary>Checks the role, executes an action that bypasses the queue engine, and audits its outcome.</summary>
+    private async Task AuditAsync(UserRole role, Func<Task> work)
+    {
+        await _session.Caller.RequireAsync(role, _session.Aborted);
+        (string action, string target) = _session.Connection.DescribeRequest();
+        string outcome = "unknown";
+        try
+        {
+            await work();
+            outcome = "done";
+        }
+        catch (ProblemException refused)
+        {
+            outcome = refused.Problem.Reason.Token;
+            throw;
+        }
+        finally
+        {
+            _broker.Audit.Record(_session.Caller, action, target, outcome);
+        }
+    }
+}

@@ -1,0 +1,79 @@
+namespace RaftMQ.Broker.Cluster;
+
+/// <summary>Counts and closes AMQP connections, on whichever node they are.</summary>
+internal sealed class RemoteClients
+{
+    /// <summary>A hanging node delays the opening of a connection or a channel by this time at most.</summary>
+    private static readonly TimeSpan _countTimeout = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan _closeTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly PeerRpc _peers;
+    private readonly PeerRpc.Method<ConnectionClose, CloseVerdict> _close;
+
+    public RemoteClients(PeerRpc peers, ClientDirectory clients, uint self)
+    {
+        _peers = peers;
+        _close = peers.Define<ConnectionClose, CloseVerdict>(
+            "close", PeerJson.Default, close => Task.FromResult<CloseVerdict?>(new(CloseHere(clients, self, close))));
+        PeerRpc.Method<CountRequest, CountReply> count = peers.Define<CountRequest, CountReply>(
+            "count", PeerJson.Default,
+            request => Task.FromResult(request.Key.User is null ? null : new CountReply(clients.Counts.OnThisNode(request.Key))));
+        clients.Counts.AskOtherNodes = async key => (await count.CallAllAsync(new(key), _countTimeout))
+            .Where(reply => reply.Node != self)
+            .Aggregate(default(ClientUse), (sum, reply) => sum.Plus(reply.Value?.Use ?? default));
+    }
+
+    /// <summary>The id of a connection includes its start, because the session ids of a busy node wrap around.</summary>
+    public static string IdOf(uint node, uint session, long connectedMs) => $"{node}-{session}-{connectedMs}";
+
+    /// <exception cref="ProblemException">No node has the connection, or a node that may have it has not responded.</exception>
+    public async Task CloseAsync(ConnectionClose close)
+    {
+        // An id begins with its node. A name does not.
+        bool isId = uint.TryParse(close.Id.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint named);
+        PeerReply<CloseVerdict>[] replies = await Task.WhenAll(
+            _peers.Nodes.Where(node => !isId || node == named).Select(node => _close.CallAsync(node, close, _closeTimeout)));
+        if (replies.Any(reply => reply.Value?.IsClosed == true))
+        {
+            return;
+        }
+
+        PeerReply<CloseVerdict>[] silent = Array.FindAll(replies, reply => reply.Value is null);
+        string nodes = string.Join(", ", silent.Select(reply => $"node {reply.Node}"));
+        if (silent.Any(reply => isId || reply.WasSent))
+        {
+            throw new ProblemException(
+                Problem.Of(Reason.OutcomeUnknown, $"no response from {nodes}", "see that all nodes run, and send it again"));
+        }
+
+        string channel = close.Channel is null ? "" : $" with a channel {close.Channel}";
+        string unreached = nodes == "" ? "" : $"; cannot connect to {nodes}";
+        throw new ProblemException(Problem.Of(
+            Reason.NoSuchConnection, $"no connection '{close.Id}'{channel}{unreached}", Reason.NoSuchConnection.Advice));
+    }
+
+    private static bool CloseHere(ClientDirectory clients, uint self, ConnectionClose close)
+    {
+        IListedClient? client = clients.Find(close.Id) ?? clients.All.FirstOrDefault(each => close.Id == $"{self}-{each.Session}"
+            || close.Id == IdOf(self, each.Session, each.ConnectedAt.ToUnixTimeMilliseconds()));
+        if (close.Channel is { } channel)
+        {
+            return client?.CloseChannel(channel, close.Reason) ?? false;
+        }
+
+        client?.Close(close.Reason);
+        return client is not null;
+    }
+}
+
+/// <summary>Asks a node to close a connection or one of its channels. The client receives the reason.</summary>
+/// <param name="Id">The id of the connection, the id of its session, or its name.</param>
+internal sealed record ConnectionClose(string Id, string Reason, int? Channel = null);
+
+/// <param name="IsClosed">False if the node has no such connection or channel.</param>
+internal sealed record CloseVerdict(bool IsClosed);
+
+internal sealed record CountRequest(ClientKey Key);
+
+internal sealed record CountReply(ClientUse Use);

@@ -1,0 +1,101 @@
+namespace RaftMQ.Monitoring.Clients;
+
+/// <summary>How deep a list of clients goes.</summary>
+public enum ClientDepth
+{
+    /// <summary>Connections, without their client properties.</summary>
+    Summaries,
+
+    /// <summary>Connections, without their channels.</summary>
+    Connections,
+
+    /// <summary>Connections with their channels.</summary>
+    Channels,
+
+    /// <summary>Connections with their channels and consumers.</summary>
+    Consumers,
+}
+
+/// <summary>Selects AMQP clients. A filter that is null selects everything.</summary>
+public sealed record ClientQuery(ClientDepth Depth)
+{
+    /// <summary>The ids of virtual hosts.</summary>
+    public uint[]? VirtualHosts { get; init; }
+
+    /// <summary>The name of a connection.</summary>
+    public string? Connection { get; init; }
+
+    /// <summary>The number of a channel.</summary>
+    public int? Channel { get; init; }
+
+    /// <summary>The name of a queue. Only its consumers are listed, with their channels and connections.</summary>
+    public string? Queue { get; init; }
+
+    /// <summary>A substring of the id, the names, the user or the virtual host of a connection.</summary>
+    public string? Search { get; init; }
+
+    /// <summary>The most connections of each node. Only for <see cref="ClientDepth.Summaries"/>.</summary>
+    public int? Limit { get; init; }
+}
+
+/// <summary>The AMQP clients of several nodes.</summary>
+/// <param name="Connections">Ordered by node and name. A connection, and one of its channels, may be there several times, each
+/// time with other channels or consumers.</param>
+/// <param name="Warnings">Names each node whose clients are missing.</param>
+public sealed record ClientList(IReadOnlyList<ConnectionDetails> Connections, IReadOnlyList<string> Warnings)
+{
+    /// <summary>How many connections match the query, including those beyond its limit.</summary>
+    public int Total { get; init; }
+
+    /// <summary>The nodes that have not responded.</summary>
+    public IReadOnlyList<uint> Unreachable { get; init; } = [];
+}
+
+/// <summary>An AMQP connection. <see cref="IListedClient"/> explains the fields.</summary>
+/// <param name="Properties">The client properties, as a field table. Only for <see cref="ClientDepth.Connections"/>.</param>
+public sealed record ConnectionDetails(
+    uint Node, string Name, string VirtualHost, string User, string Mechanism, bool IsEncrypted, string Host, int Port,
+    string PeerHost, int PeerPort, long ConnectedMs, int HeartbeatSeconds, int MaxFrameBytes, int ChannelCount,
+    ReadOnlyMemory<byte> Properties, List<ChannelDetails> Channels)
+{
+    public uint Session { get; init; }
+
+    /// <summary>The name that the client has given its connection; null for none.</summary>
+    public string? ClientName { get; init; }
+
+    public string? Product { get; init; }
+
+    /// <summary>The first 100 channels. Only for <see cref="ClientDepth.Summaries"/>, like the two counts.</summary>
+    public int[] FirstChannels { get; init; } = [];
+
+    public int Consumers { get; init; }
+
+    public int Unsettled { get; init; }
+
+    public bool WithoutConfirms { get; init; }
+
+    /// <summary>The connection as <c>/v1</c> shows it.</summary>
+    public ConnectionReport ToReport() => new(
+        RemoteClients.IdOf(Node, Session, ConnectedMs), $"{Node}-{Session}", Node, Name, ClientName, Product, User, VirtualHost,
+        IsEncrypted, ConnectedMs, ChannelCount, FirstChannels, Consumers, Unsettled, WithoutConfirms);
+}
+
+/// <summary>The numbers of AMQP connections and channels, on one node or on several.</summary>
+/// <param name="Churn">How many were opened and closed in all virtual hosts.</param>
+public sealed record ClientTotals(long Connections, long Channels, ChurnCount[] Churn);
+
+/// <summary>A counter of opened or closed connections or channels.</summary>
+/// <param name="Rate">Per second; null if unknown.</param>
+public sealed record ChurnCount(Figure Figure, long Count, double? Rate);
+
+/// <summary>Asks a node for its next page of clients.</summary>
+/// <param name="From">Where the page begins; null for the first page.</param>
+internal sealed record ClientPageRequest(ClientQuery Query, ClientPosition? From);
+
+/// <param name="Next">Where the next page begins; null after the last page.</param>
+/// <param name="Bytes">An estimate of the page's size, in a peer message and in memory.</param>
+/// <param name="Total">The matching connections on this page and on all later pages.</param>
+internal sealed record ClientPage(List<ConnectionDetails> Connections, ClientPosition? Next, int Bytes, int Total);
+
+/// <summary>A place in the order of a node's clients. The place stays valid while clients come and go.</summary>
+internal sealed record ClientPosition(string Connection, int Channel, uint Consumer);

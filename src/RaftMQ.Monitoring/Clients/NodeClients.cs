@@ -1,0 +1,204 @@
+namespace RaftMQ.Monitoring.Clients;
+
+/// <summary>Describes the AMQP clients of this node, on behalf of any node.</summary>
+internal sealed class NodeClients(IQueueService queues, ClientDirectory clients, Sampler history, uint node)
+{
+    /// <summary>A page ends at this size, because it shares the link to another node with the log.</summary>
+    private const int MaxPageBytes = 256 * 1024;
+
+    // Clients choose the number of channels and the names, and a page must fit into one peer message.
+    private const int MaxFirstChannels = 100;
+    private const int MaxCharacters = 200;
+
+    // The sizes of the records without the texts and tables that a client chooses.
+    private const int ConnectionBytes = 800;
+    private const int ChannelBytes = 150;
+    private const int ConsumerBytes = 200;
+
+    private static readonly Figure[] _churn =
+        [Figure.ConnectionsOpened, Figure.ConnectionsClosed, Figure.ChannelsOpened, Figure.ChannelsClosed];
+
+    private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(0.8));
+
+    public ClientTotals Count(uint[] virtualHosts)
+    {
+        HashSet<uint> hosts = [.. virtualHosts];
+        Trend trend = history.View().OfNode(clients.Counts);
+        return new(
+            Sum(Resource.Connections), Sum(Resource.Channels),
+            [.. _churn.Select(figure => new ChurnCount(figure, trend[figure], trend.RateOf(figure)))]);
+
+        long Sum(Resource resource) =>
+            clients.Counts.OfVirtualHosts(resource).Where(each => hosts.Contains(each.VirtualHost)).Sum(each => each.Used);
+    }
+
+    /// <returns>Null if the node cannot read its queues now.</returns>
+    public async Task<ClientPage?> FindAsync(ClientPageRequest request)
+    {
+        ClientQuery query = request.Query;
+        ClientPosition start = request.From ?? new("", 0, 0);
+        HashSet<uint>? hosts = query.VirtualHosts?.ToHashSet();
+        IListedClient[] matching =
+        [
+            .. clients.All.Where(client => string.CompareOrdinal(client.Name, start.Connection) >= 0
+                && (query.Connection ?? client.Name) == client.Name && hosts?.Contains(client.VirtualHost.Id) != false
+                && (query.Search is null || Contains(client, query.Search))),
+        ];
+        var page = new PageBuilder(query, node);
+        foreach (IListedClient client in matching.Take(query.Limit ?? int.MaxValue))
+        {
+            if (!page.TryAdd(client, client.Name == start.Connection ? start : new(client.Name, 0, 0)))
+            {
+                break;
+            }
+        }
+
+        bool isComplete = !page.NeedsQueueState || (await _reads.ReadAsync(page.AddQueueState))?.Value == true;
+        return isComplete ? page.ToPage(matching.Length) : null;
+    }
+
+    private static string? PropertyOf(IListedClient client, ReadOnlySpan<byte> name)
+    {
+        foreach (Field field in client.Properties)
+        {
+            if (field.Name.Span.SequenceEqual(name))
+            {
+                object? value = field.ToObject();
+                string? text = value is byte[] bytes ? Convert.ToBase64String(bytes) : value as string;
+                return text is null ? null : string.Concat(text.EnumerateRunes().Take(MaxCharacters));
+            }
+        }
+
+        return null;
+    }
+
+    private bool Contains(IListedClient client, string text)
+    {
+        string?[] fields =
+        [
+            RemoteClients.IdOf(node, client.Session, client.ConnectedAt.ToUnixTimeMilliseconds()), client.Name,
+            client.Caller.Login.User, client.VirtualHost.Name.ToString(), PropertyOf(client, "connection_name"u8),
+        ];
+        return fields.Any(each => each?.Contains(text, StringComparison.Ordinal) == true);
+    }
+
+    /// <summary>Collects records until the page is full. A page has at least one record of the deepest kind.</summary>
+    private sealed class PageBuilder(ClientQuery query, uint node)
+    {
+        private readonly List<ConnectionDetails> _connections = [];
+
+        /// <summary>The queue of each consumer, and where the consumer is in the page.</summary>
+        private readonly List<(QueueName Queue, List<ConsumerDetails> List, int Index)> _consumers = [];
+
+        private ClientPosition? _next;
+        private int _bytes;
+
+        public bool NeedsQueueState => _consumers.Count > 0 || (query.Depth == ClientDepth.Summaries && _connections.Count > 0);
+
+        public ClientPage ToPage(int total) => new(_connections, _next, _bytes, total);
+
+        /// <returns>False if the page is full.</returns>
+        public bool TryAdd(IListedClient client, ClientPosition start)
+        {
+            if (IsFullAt(start))
+            {
+                return false;
+            }
+
+            ConnectionDetails connection = Describe(client);
+            foreach (int number in query.Depth < ClientDepth.Channels ? []
+                : client.Channels.Where(each => each >= start.Channel && (query.Channel ?? each) == each))
+            {
+                ClientPosition at = number == start.Channel ? start : new(client.Name, number, 0);
+                if (IsFullAt(at) || !TryAddChannel(client, connection, at))
+                {
+                    break;
+                }
+            }
+
+            if (query.Queue is null || connection.Channels.Count > 0)
+            {
+                _connections.Add(connection);
+                _bytes += ConnectionBytes + (6 * connection.FirstChannels.Length)
+                    + (2 * (connection.Properties.Length + $"{connection.ClientName}{connection.Product}".Length));
+            }
+
+            return _next is null;
+        }
+
+        /// <summary>Adds what only the queues know. Runs on the replica's thread.</summary>
+        public bool AddQueueState(QueueEngine engine)
+        {
+            uint run = engine.LastRunOf(node)?.Id ?? 0;
+            foreach ((QueueName queue, List<ConsumerDetails> list, int index) in _consumers)
+            {
+                list[index] = list[index] with
+                {
+                    IsSingleActive = engine.ActiveConsumerOf(queue) is { } id ? id == Holder.Of(run, list[index].Id) : null,
+                    TimeoutMs = engine.FindQueue(queue)?.Settings.ConsumerTimeoutMs,
+                };
+            }
+
+            for (int i = 0; query.Depth == ClientDepth.Summaries && i < _connections.Count; i++)
+            {
+                ConsumerInfo[] consumers = [.. engine.ConsumersOfSession(Holder.Of(run, _connections[i].Session))];
+                _connections[i] = _connections[i] with
+                {
+                    Consumers = consumers.Count(consumer => consumer.IsSubscribed),
+                    Unsettled = consumers.Sum(consumer => consumer.Held),
+                };
+            }
+
+            return true;
+        }
+
+        private bool TryAddChannel(IListedClient client, ConnectionDetails connection, ClientPosition start)
+        {
+            if (client.DescribeChannel(start.Channel) is not { } channel)
+            {
+                return true;
+            }
+
+            foreach (ConsumerDetails consumer in query.Depth != ClientDepth.Consumers ? []
+                : client.ConsumersOf(start.Channel, start.Consumer).Where(each => (query.Queue ?? each.Queue) == each.Queue))
+            {
+                if (IsFullAt(start with { Consumer = consumer.Id }))
+                {
+                    break;
+                }
+
+                _consumers.Add((QueueName.Of(consumer.Queue, client.VirtualHost.Id), channel.Consumers, channel.Consumers.Count));
+                channel.Consumers.Add(consumer);
+                _bytes += ConsumerBytes + (2 * (consumer.Tag.Length + consumer.Queue.Length + consumer.Arguments.Length));
+            }
+
+            if (query.Queue is null || channel.Consumers.Count > 0)
+            {
+                connection.Channels.Add(channel);
+                _bytes += ChannelBytes;
+            }
+
+            return _next is null;
+        }
+
+        /// <summary>Whether the page is full. The next page then begins at the position.</summary>
+        private bool IsFullAt(ClientPosition position)
+        {
+            _next = _bytes >= MaxPageBytes ? position : null;
+            return _next is not null;
+        }
+
+        private ConnectionDetails Describe(IListedClient client) => new(
+            node, client.Name, $"{client.VirtualHost.Name}", client.Caller.Login.User, client.Mechanism, client.IsEncrypted,
+            $"{client.Local.Address}", client.Local.Port, $"{client.Remote.Address}", client.Remote.Port,
+            client.ConnectedAt.ToUnixTimeMilliseconds(), client.HeartbeatSeconds, client.MaxFrameBytes, client.Channels.Count,
+            query.Depth == ClientDepth.Connections ? client.Properties.Encoded : default, [])
+        {
+            Session = client.Session,
+            ClientName = PropertyOf(client, "connection_name"u8),
+            Product = PropertyOf(client, "product"u8),
+            FirstChannels = query.Depth == ClientDepth.Summaries ? [.. client.Channels.Take(MaxFirstChannels)] : [],
+            WithoutConfirms = client.PublishesWithoutConfirms,
+        };
+    }
+}

@@ -1,0 +1,117 @@
+namespace RaftMQ.Monitoring.History;
+
+/// <summary>The statistics, rates and diagnoses that a logged-in client can see. The counts are linearizable.</summary>
+public sealed class StatisticsSession
+{
+    /// <summary>The largest message that is loaded from the disk only for its timestamp.</summary>
+    private const int MaxHeadBytes = 256 * 1024;
+
+    /// <summary>How many delayed and parked messages are skipped in the search for the head of a queue.</summary>
+    private const int MaxSkippedMessages = 100;
+
+    private readonly BrokerSession _session;
+    private readonly NodeMonitor _monitor;
+
+    internal StatisticsSession(BrokerSession session, NodeMonitor monitor) => (_session, _monitor) = (session, monitor);
+
+    private Caller Caller => _session.Caller;
+
+    private CancellationToken Aborted => _session.Aborted;
+
+    /// <summary>Runs a read of statistics, and adds the history that their rates need.</summary>
+    public async Task<(T Value, HistoryView History)> WithHistoryAsync<T>(Func<Task<T>> read)
+    {
+        await _monitor.History.WaitForRatesAsync(Aborted);
+        return (await read(), _monitor.History.View());
+    }
+
+    /// <summary>Says what a queue is doing, and names the consumers that it waits for.</summary>
+    /// <exception cref="ProblemException">The queue does not exist.</exception>
+    public async Task<(QueueInfo Queue, QueueDiagnosis Diagnosis)> DiagnoseAsync(QueueName queue)
+    {
+        await _session.RequireVisibleAsync(queue.VirtualHost);
+        await _monitor.History.WaitForRatesAsync(Aborted);
+        QueueCondition condition = await _session.ReadAsync(state => ConditionOf(state, queue))
+            ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+        ListPage<ListedConsumer> consumers = condition.WaitsForConsumers
+            ? await new ClientsSession(_session, _monitor).ListNamedConsumersAsync(queue, ClientsSession.FewConsumers)
+            : new([], 0);
+        return (condition.Info, condition.Diagnose(consumers.Items));
+    }
+
+    /// <summary>Says what the queues of one page are doing, without asking other nodes. Leaves out deleted queues.</summary>
+    public async Task<IEnumerable<(QueueInfo Queue, QueueDiagnosis Diagnosis)>> DiagnoseAsync(IEnumerable<QueueName> queues)
+    {
+        QueueName[] visible = [.. queues.Where(queue => Caller.MaySee(queue.VirtualHost))];
+        await _monitor.History.WaitForRatesAsync(Aborted);
+        QueueCondition?[] found =
+            await _session.ScanAsync(state => Array.ConvertAll(visible, queue => ConditionOf(state, queue)));
+        return found.OfType<QueueCondition>().Select(condition => (condition.Info, condition.Diagnose([])));
+    }
+
+    /// <summary>The statistics of a virtual host; null means all virtual hosts that the client may see.</summary>
+    public Task<HostTotals[]> ListHostTotalsAsync(uint? virtualHost) =>
+        _session.ListAsync(virtualHost, HostTotals.Of, host => host.Statistics.Id, isLarge: false);
+
+    /// <summary>
+    /// The statistics of the exchanges that clients have published to. Null means all virtual hosts that the client may see.
+    /// </summary>
+    public Task<ExchangeStatistics[]> ListExchangeStatisticsAsync(uint? virtualHost) =>
+        _session.ListAsync(virtualHost, state => state.StatisticsOfExchanges(), exchange => exchange.VirtualHost);
+
+    /// <summary>The statistics of an exchange; null if the exchange does not exist.</summary>
+    public async Task<ExchangeStatistics?> FindExchangeStatisticsAsync(uint virtualHost, Utf8Text exchange)
+    {
+        await _session.RequireVisibleAsync(virtualHost);
+        return await _session.ReadAsync(state => state.StatisticsOf(virtualHost, exchange));
+    }
+
+    /// <summary>
+    /// The property <c>timestamp</c> of the first message of a queue that is ready or held, in seconds. Null if there is no such
+    /// message, or if the message is large or cannot be read now.
+    /// </summary>
+    public async Task<long?> ReadHeadTimestampAsync(QueueName queue)
+    {
+        await _session.RequireVisibleAsync(queue.VirtualHost);
+        ReadResult<IReadOnlyList<ReceivedMessage>> read =
+            await _session.Node.ReadMessagesAsync(Find, isLocal: true, Aborted);
+        return read.Value is [var head] && MessageProperties.TryRead(head.Content.Properties, out MessageProperties properties)
+            ? properties.TimestampSeconds
+            : null;
+
+        Delivery[] Find(QueueEngine state) =>
+        [
+            .. state.Messages(queue).Take(MaxSkippedMessages)
+                .Where(stored => stored.Holder == 0 || !Holder.IsQueue(stored.Holder)).Take(1)
+                .Where(stored => stored.Message.Length <= MaxHeadBytes)
+                .Select(stored => new Delivery(stored.Holder, state.FindQueue(queue)!.Id, stored.Position, stored.Message)),
+        ];
+    }
+
+    private QueueCondition? ConditionOf(QueueEngine state, QueueName queue) => state.FindQueue(queue) is { } info
+        ? QueueCondition.Of(state, info, _monitor.History.View(), _monitor.Status.LogTimeMs ?? state.LastTimeMs)
+        : null;
+}
+
+/// <summary>The statistics of a virtual host, and the numbers of its objects.</summary>
+/// <param name="Exchanges">The number of exchanges, including the default exchange.</param>
+/// <param name="Consumers">The number of subscribed consumers.</param>
+public sealed record HostTotals(HostStatistics Statistics, int Queues, int Exchanges, int Consumers)
+{
+    internal static IEnumerable<HostTotals> Of(QueueEngine state)
+    {
+        var sums = new Dictionary<uint, MessageCounts>();
+        foreach ((QueueName name, MessageCounts counts) in state.Counts())
+        {
+            sums[name.VirtualHost] = sums.GetValueOrDefault(name.VirtualHost).Plus(counts);
+        }
+
+        var exchanges = state.Exchanges().CountBy(exchange => exchange.VirtualHost).ToDictionary();
+        return
+            from host in state.VirtualHosts()
+            let sum = sums.GetValueOrDefault(host.Id)
+            select new HostTotals(
+                HostStatistics.Of(state, host.Id, sum.Depth), sum.Queues,
+                exchanges.GetValueOrDefault(host.Id) + 1, sum.Consumers);
+    }
+}

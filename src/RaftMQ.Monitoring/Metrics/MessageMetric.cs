@@ -1,0 +1,50 @@
+namespace RaftMQ.Monitoring.Metrics;
+
+/// <summary>A metric that is reported both as a total of all queues and for each single queue.</summary>
+/// <param name="Name">The name after <c>raftmq.</c> or <c>raftmq.queue.</c>.</param>
+/// <param name="Values">The series of the metric. If there are several, an attribute tells them apart.</param>
+internal sealed record MessageMetric(string Name, string Unit, string Help, params MessageMetric.Value[] Values)
+{
+    private const string Message = "{message}";
+
+    public static IReadOnlyList<MessageMetric> All { get; } =
+    [
+        new(
+            "messages", Message, "Messages by their state",
+            new(c => c.Ready - c.InStreams, State("ready")), new(c => c.Held, State("held")),
+            new(c => c.Delayed, State("delayed")), new(c => c.Parked, State("parked")),
+            new(c => c.Blocked, State("blocked")) { IsRare = true }, new(c => c.InStreams, State("stored")) { IsRare = true }),
+        new("messages.size", "By", "Size of the messages", new Value(c => c.Bytes)),
+        new("consumers", "{consumer}", "AMQP consumers", new Value(c => c.Consumers)),
+        Counter("messages.published", "Messages that came into a queue", new Value(c => c.Counters.Published)),
+        Counter("messages.delivered", "Messages that were delivered, also repeatedly", new Value(c => c.Delivered)),
+        Counter("messages.accepted", "Messages that a consumer has accepted", new Value(c => c.Counters.Accepted)),
+        Counter(
+            "messages.removed", "Messages that left a queue without being accepted",
+            new(c => c.Counters.Removed, Reason("discarded")), new(c => c.Counters.Expired, Reason("expired")),
+            new(c => c.Counters.Purged, Reason("purged")), new(c => c.Counters.Dropped, Reason("dropped")),
+            new(c => c.Counters.Moved, Reason("moved"))) with
+        {
+            IsRare = true,
+        },
+    ];
+
+    public bool IsCounter { get; init; }
+
+    /// <summary>Whether the value is 0 for most queues. The metrics of single queues then omit series with the value 0.</summary>
+    public bool IsRare { get; init; }
+
+    private static MessageMetric Counter(string name, string help, params Value[] values) =>
+        new(name, Message, help, values) { IsCounter = true };
+
+    private static KeyValuePair<string, object?> State(string state) => new("state", state);
+
+    private static KeyValuePair<string, object?> Reason(string reason) => new("reason", reason);
+
+    /// <summary>One series of the metric.</summary>
+    public sealed record Value(Func<MessageCounts, long> Of, params KeyValuePair<string, object?>[] Tags)
+    {
+        /// <inheritdoc cref="MessageMetric.IsRare"/>
+        public bool IsRare { get; init; }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace RaftMQ.Monitoring.Metrics;
+
+/// <summary>The metrics of all queues together, from the state of this node.</summary>
+internal sealed class MessageTotals(IQueueService queues)
+{
+    /// <summary>How long a read is cached, so that all instruments of one collection share one read.</summary>
+    private const int FreshMs = 1_000;
+
+    private readonly LocalReads _reads = new(queues, TimeSpan.FromSeconds(1));
+    private volatile Reading? _last;
+
+    /// <summary>The result of the last <see cref="RefreshAsync"/>.</summary>
+    public Reading? Latest => _last;
+
+    /// <summary>
+    /// Reads the state of this node. Returns null after a timeout. Also returns null until the node has caught up for the first
+    /// time, because old messages would look like new traffic while the node replays its log.
+    /// </summary>
+    public async Task<TValue?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+        where TValue : class =>
+        queues.Status.BehindMs is null ? null : (await _reads.ReadAsync(read))?.Value;
+
+    public void AddTo(Meter meter)
+    {
+        foreach (MessageMetric metric in MessageMetric.All)
+        {
+            IEnumerable<Measurement<long>> Observe() =>
+                Current().Totals is { } totals
+                    ? metric.Values.Select(value => new Measurement<long>(value.Of(totals), value.Tags)) : [];
+
+            if (metric.IsCounter)
+            {
+                meter.CreateObservableCounter($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+            else
+            {
+                meter.CreateObservableGauge($"raftmq.{metric.Name}", Observe, metric.Unit, metric.Help);
+            }
+        }
+
+        meter.CreateObservableCounter(
+            "raftmq.messages.unroutable",
+            IEnumerable<Measurement<long>> () => Current() is { Totals: not null } last ? [new(last.Unroutable)] : [],
+            "{message}", "Messages that were dropped, because no queue is bound for them");
+    }
+
+    /// <summary>Reads the totals, so that the next collection need not wait for them.</summary>
+    public async Task RefreshAsync() =>
+        _last = (await ReadAsync(Reading.Of) ?? new Reading(null)) with { AtMs = queues.Clock.NowMs() };
+
+    /// <summary>
+    /// The cached totals, which are read again if they are too old. May block the thread: an exporter cannot await, and it
+    /// collects on its own thread.
+    /// </summary>
+    [SuppressMessage("Usage", "VSTHRD002", Justification = "An exporter cannot await.")]
+    private Reading Current()
+    {
+        if (_last is not { } last || queues.Clock.NowMs() - last.AtMs > FreshMs)
+        {
+            RefreshAsync().GetAwaiter().GetResult();
+        }
+
+        return _last!;
+    }
+
+    /// <param name="Totals">Null if the state could not be read.</param>
+    /// <param name="Returned">See <see cref="QueueEngine.Returned"/>.</param>
+    /// <param name="LacksMemory">Whether a virtual host gets no more memory.</param>
+    public sealed record Reading(MessageCounts? Totals, long Unroutable = 0, long Returned = 0, bool LacksMemory = false)
+    {
+        public long AtMs { get; init; }
+
+        public static Reading Of(QueueEngine state) => new(
+            state.Totals(), state.Unroutable, state.Returned,
+            LimitUse.OfCluster(state).Any(use => use is { Resource: Resource.MemoryBytes, IsAlarm: true }));
+    }
+}

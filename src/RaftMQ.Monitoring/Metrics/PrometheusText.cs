@@ -1,0 +1,40 @@
+namespace RaftMQ.Monitoring.Metrics;
+
+/// <summary>The text format of Prometheus, version 0.0.4.</summary>
+internal static class PrometheusText
+{
+    /// <summary>The maximum size of a line after the name of its series, in bytes: a space, a number and a line break.</summary>
+    private const int MaxValueBytes = 32;
+
+    /// <summary>Converts the name of a metric to its name in Prometheus, by the rules of OpenTelemetry.</summary>
+    public static string NameOf(string name, string? unit, bool isCounter) =>
+        name.Replace('.', '_') + unit switch { "s" => "_seconds", "By" => "_bytes", _ => "" } + (isCounter ? "_total" : "");
+
+    /// <summary>Formats labels, without the enclosing braces.</summary>
+    public static string LabelsOf(IEnumerable<KeyValuePair<string, object?>> tags) =>
+        string.Join(',', tags.Select(tag => $"{tag.Key.Replace('.', '_')}=\"{Escaped($"{tag.Value}")}\""));
+
+    public static string Escaped(string value) => value.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
+
+    public static void WriteHead(IBufferWriter<byte> output, string name, string type, string? help) =>
+        Encoding.UTF8.GetBytes($"# HELP {name} {help}\n# TYPE {name} {type}\n", output);
+
+    public static void WriteSample(IBufferWriter<byte> output, string name, string labels, double value)
+    {
+        string series = labels.Length == 0 ? name : $"{name}{{{labels}}}";
+        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{series} {value}\n"), output);
+    }
+
+    /// <summary>Writes a sample without an allocation. The name of the series is given in two parts.</summary>
+    public static void WriteSample(IBufferWriter<byte> output, ReadOnlySpan<byte> begin, ReadOnlySpan<byte> end, long value)
+    {
+        int length = begin.Length + end.Length;
+        Span<byte> line = output.GetSpan(length + MaxValueBytes);
+        begin.CopyTo(line);
+        end.CopyTo(line[begin.Length..]);
+        line[length++] = (byte)' ';
+        value.TryFormat(line[length..], out int digits, provider: CultureInfo.InvariantCulture);
+        line[length + digits] = (byte)'\n';
+        output.Advance(length + digits + 1);
+    }
+}

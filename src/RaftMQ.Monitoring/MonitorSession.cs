@@ -1,0 +1,124 @@
+using System.Net.ServerSentEvents;
+
+namespace RaftMQ.Monitoring;
+
+/// <summary>
+/// What a logged-in client can see of the nodes and the cluster. Each method checks the client's role, or leaves out what the
+/// client may not see. No method of this class is linearizable, so none needs a leader.
+/// </summary>
+public sealed class MonitorSession
+{
+    /// <summary>Ports rarely change, so a list of ports may be this old.</summary>
+    private static readonly TimeSpan _maxAgeOfPorts = TimeSpan.FromSeconds(5);
+
+    private readonly BrokerSession _session;
+    private readonly NodeMonitor _monitor;
+
+    public MonitorSession(BrokerSession session, NodeMonitor monitor) => (_session, _monitor) = (session, monitor);
+
+    public StatisticsSession Statistics => new(_session, _monitor);
+
+    public ClientsSession Clients => new(_session, _monitor);
+
+    private Caller Caller => _session.Caller;
+
+    private CancellationToken Aborted => _session.Aborted;
+
+    /// <summary>The state of this node. Needs the role monitor.</summary>
+    public async ValueTask<NodeReport> GetNodeAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return StatusReports.OfNode(_monitor.Status, _monitor);
+    }
+
+    /// <summary>The members and the leader, as this node knows them. Needs the role monitor.</summary>
+    public async ValueTask<ClusterReport> GetClusterAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return StatusReports.OfCluster(_monitor.Status);
+    }
+
+    /// <summary>Asks all members how they are now. Needs the role monitor, but no leader.</summary>
+    public async Task<IReadOnlyList<NodeState>> ListNodesAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).States.ToList();
+    }
+
+    /// <summary>The open ports of this node, and then those of the other nodes if the client has the role monitor.</summary>
+    public async Task<IEnumerable<(uint Node, OpenPort Port)>> ListPortsAsync()
+    {
+        uint self = _monitor.Node;
+        IEnumerable<NodeState> nodes =
+            Caller.Role >= UserRole.Monitor ? (await _monitor.Poll.GetAsync(_maxAgeOfPorts, Aborted)).States : [];
+        return _monitor.OpenPorts().Select(port => (self, port)).Concat(nodes.Where(node => node.Node != self)
+            .SelectMany(node => node.Process?.Ports ?? [], (node, port) => (node.Node, port)));
+    }
+
+    /// <summary>The nodes that refuse publishes because their disks are full.</summary>
+    public async Task<uint[]> ListFullDisksAsync() =>
+    [
+        .. (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).States
+            .Where(node => node.Process?.IsDiskFull == true).Select(node => node.Node),
+    ];
+
+    /// <inheritdoc cref="ClusterSurvey.WhyQuorumCritical"/>
+    public async Task<string?> WhyQuorumCriticalAsync() =>
+        (await _monitor.Poll.GetAsync(TimeSpan.Zero, Aborted)).WhyQuorumCritical();
+
+    /// <summary>The part of the overview that the client may see. The overview is at most about a second old.</summary>
+    public async Task<Overview> GetOverviewAsync() => (await _monitor.Overviews.GetAsync()).For(Caller);
+
+    /// <summary>
+    /// Lists an alarm for each virtual host that has used up its share of a shared limit. Includes only the virtual hosts that
+    /// the client may see.
+    /// </summary>
+    public async Task<IReadOnlyList<LimitAlarm>> GetAlarmsAsync() => (await _monitor.Overviews.GetAsync()).AlarmsFor(Caller);
+
+    /// <summary>Streams the overview each second, until the client loses its rights or the node stops.</summary>
+    /// <param name="queue">The name of a queue whose counts are also sent; null for none.</param>
+    /// <param name="virtualHost">The name of the queue's virtual host.</param>
+    /// <param name="hasHistory">Whether the first event has the samples of the last hour.</param>
+    /// <param name="send">Sends the events to the client. The data of each event is a record of RaftMQ.Contracts. Not called if
+    /// the stream is refused.</param>
+    public Task WatchAsync(
+        string? queue, string virtualHost, bool hasHistory, Func<IAsyncEnumerable<SseItem<object>>, Task> send) =>
+        _monitor.Streams.WatchAsync(Caller, queue, virtualHost, hasHistory, send, Aborted);
+
+    /// <summary>All metrics except those of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
+    public async Task<ReadOnlyMemory<byte>> GetMetricsAsync()
+    {
+        var text = new ArrayBufferWriter<byte>();
+        await (await RequireMetricsAsync()).WriteAsync(text);
+        return text.WrittenMemory;
+    }
+
+    /// <summary>Writes the metrics of single queues, in the text format of Prometheus. Needs the role monitor.</summary>
+    /// <param name="beginResponse">Returns the writer of the response. Called once the memory for the response is
+    /// reserved.</param>
+    public async Task WriteQueueMetricsAsync(QueueSelection selection, Func<PipeWriter> beginResponse)
+    {
+        NodeMetrics metrics = await RequireMetricsAsync();
+        await _session.Connection.ReserveResponseAsync();
+        await metrics.WriteAsync(selection, beginResponse(), Aborted);
+    }
+
+    /// <summary>Writes metrics with the names of RabbitMQ for each queue. Needs the role monitor.</summary>
+    /// <param name="isDetailed">False for RabbitMQ's <c>/metrics/per-object</c>, true for its <c>/metrics/detailed</c>.</param>
+    /// <param name="virtualHosts">The names of virtual hosts; empty for all.</param>
+    /// <param name="beginResponse">As for <see cref="WriteQueueMetricsAsync"/>.</param>
+    public async Task WriteRabbitMqMetricsAsync(bool isDetailed, string[] virtualHosts, Func<PipeWriter> beginResponse)
+    {
+        RabbitMqMetrics metrics = (await RequireMetricsAsync()).RabbitMq ?? throw new ProblemException(
+            Problem.Of(Reason.NotFound, "this node has no metrics with the names of RabbitMQ", "set metrics.rabbitmq to true"));
+        await _session.Connection.ReserveResponseAsync();
+        await metrics.WriteQueuesAsync(isDetailed, new QueueSelection([], virtualHosts), beginResponse(), Aborted);
+    }
+
+    private async ValueTask<NodeMetrics> RequireMetricsAsync()
+    {
+        await Caller.RequireAsync(UserRole.Monitor, Aborted);
+        return _monitor.Metrics ?? throw new ProblemException(
+            Problem.Of(Reason.NotFound, "the metrics of this node are off", "set metrics.enabled to true"));
+    }
+}

@@ -1,0 +1,186 @@
+namespace RaftMQ.Monitoring;
+
+/// <summary>
+/// The monitoring of one node. Its public members are what the node knows about itself: they need no login, never wait, and need
+/// no leader. A logged-in client sees the rest through a <see cref="MonitorSession"/>. Thread-safe.
+/// </summary>
+public sealed class NodeMonitor
+{
+    private readonly MessageBroker _broker;
+
+    public NodeMonitor(MessageBroker broker)
+    {
+        _broker = broker;
+        long heapBytes = broker.Configuration.Replica.Heap.Bytes;
+        History = new Sampler(broker.Node, broker.Clients.Counts, broker.Clock, Sampler.BudgetOf(heapBytes));
+        Poll = new ClusterPoll(this, broker.Peers, broker.Clock);
+        Overviews = new OverviewSampler(broker.Node, Poll, History, broker.StreamGaps);
+        Streams = new OverviewStreams(broker.Node, this, Overviews, History);
+        Clients = new ClusterClients(broker, new NodeClients(broker.Node, broker.Clients, History, Node));
+    }
+
+    /// <summary>Returns the days until a certificate that the node uses expires; null without TLS.</summary>
+    public Func<double?> CertificateDaysLeft { get; set; } = () => null;
+
+    /// <summary>The status of the HTTP listener; null on a node without HTTP.</summary>
+    public IHttpLoad? Http { get; set; }
+
+    /// <summary>The configured ports, for clients and for other nodes.</summary>
+    public IReadOnlyList<OpenPort> Ports { get; set; } = [];
+
+    /// <summary>The dedicated threads of the node.</summary>
+    public IReadOnlyList<ThreadLoad> Threads { get; set; } = [];
+
+    /// <summary>How many files the process may have open; null if unknown.</summary>
+    public int? MaxOpenFiles { get; set; }
+
+    /// <summary>Whether this node refuses publishes because its disk is full.</summary>
+    public bool IsDiskFull => !Status.AcceptsPublishes;
+
+    public uint Node => Options.Node.Value;
+
+    /// <summary>The node's role in Raft (Leader, Follower or Candidate) and its term, both from the same moment.</summary>
+    public (string Role, ulong Term) RoleAndTerm => Status is var status ? ($"{status.Role}", status.Term.Value) : default;
+
+    /// <summary>The members and the leader, as this node knows them.</summary>
+    public ClusterReport Cluster => StatusReports.OfCluster(Status);
+
+    /// <summary>Whether this node has no space for publishes, and whether the leader refuses them for lack of space.</summary>
+    public (bool IsFull, bool IsClusterFull) Space => (!Status.AcceptsPublishes, Status.IsClusterFull);
+
+    internal Sampler History { get; }
+
+    internal ClusterPoll Poll { get; }
+
+    internal OverviewSampler Overviews { get; }
+
+    internal OverviewStreams Streams { get; }
+
+    internal ClusterClients Clients { get; }
+
+    /// <summary>Null unless <see cref="StartMetrics"/> was called.</summary>
+    internal NodeMetrics? Metrics { get; private set; }
+
+    internal string Version => _broker.Version;
+
+    internal string? ClusterId => _broker.ClusterId;
+
+    internal NodeStatus Status => _broker.Node.Status;
+
+    public int AmqpConnections => _broker.Clients.Count;
+
+    internal int? WholeCertificateDays => CertificateDaysLeft() is { } days ? (int)Math.Floor(days) : null;
+
+    /// <summary>Cancelled when the node begins to drain its _broker.Clients.</summary>
+    internal CancellationToken Draining => Http?.Draining ?? default;
+
+    private NodeOptions Options => _broker.Configuration;
+
+    private bool IsStopping => Draining.IsCancellationRequested || Status.Phase is NodePhase.Stopping or NodePhase.Stopped;
+
+    /// <summary>Starts recording metrics for <c>/metrics</c>. Dispose the returned object to stop.</summary>
+    /// <param name="withRabbitMqNames">Whether the node also offers metrics with the names of RabbitMQ.</param>
+    public IDisposable StartMetrics(bool withRabbitMqNames = false) =>
+        Metrics = new NodeMetrics(_broker.Node, this, _broker.Clients, withRabbitMqNames);
+
+    /// <summary>Starts taking the samples from which all rates come. Dispose the returned object to stop.</summary>
+    /// <param name="onError">Gets an internal error of a sample.</param>
+    public IDisposable StartHistory(Action<Exception> onError)
+    {
+        History.Start(onError);
+        return History;
+    }
+
+    /// <inheritdoc cref="MessageBroker.WhyNotReady"/>
+    public Problem? WhyNotReady() => _broker.WhyNotReady(isStopping: Draining.IsCancellationRequested);
+
+    /// <summary>The ports that accept connections now. The AMQP ports are closed while the node is cut off or stops.</summary>
+    public IEnumerable<OpenPort> OpenPorts() =>
+        Status.Serving?.HasEnded == true || IsStopping ? Ports.Where(port => port.Use != PortUse.Amqp) : Ports;
+
+    /// <summary>Takes time linear in the number of open files.</summary>
+    internal ProcessFacts MeasureProcess()
+    {
+        using var process = Process.GetCurrentProcess();
+        ThreadPool.GetMaxThreads(out int maxThreads, out _);
+        NodeGauges gauges = Status.Gauges;
+        int protocols = Ports.Any(port => port.Use == PortUse.Amqp) ? 2 : 1;
+        return new ProcessFacts
+        {
+            Pid = process.Id,
+            UptimeMs = (long)(TimeProvider.System.GetUtcNow() - process.StartTime).TotalMilliseconds,
+            Processors = Environment.ProcessorCount,
+            IsStopping = IsStopping,
+            Memory = new(Environment.WorkingSet, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes),
+            StateBytes = gauges.MemoryBytes,
+            Files = new(process.HandleCount, MaxOpenFiles),
+            Sockets = new(AmqpConnections + (Http?.ConnectionCount ?? 0), (long?)Http?.MaxConnections * protocols),
+            Threads = new(ThreadPool.ThreadCount, maxThreads),
+            WaitingWork = ThreadPool.PendingWorkItemCount,
+            DiskFreeBytes = gauges.FreeBytes,
+            IsDiskFull = IsDiskFull,
+            Ports = [.. OpenPorts()],
+        };
+    }
+
+    internal NodeFacts Facts()
+    {
+        NodeStatus status = Status;
+        return new NodeFacts(
+            StatusReports.OfCluster(status), StatusReports.NameOf(status.Role),
+            IsCurrent: Readiness.WhyNotReady(status, forwards: true, isStopping: false) is null,
+            status.AcceptsPublishes, status.Gauges, Options.Replica.MemoryBudgetBytes, MeasureProcess(), AmqpConnections,
+            Version, WholeCertificateDays, LimitUse.OfNode(_broker.Clients.Counts, Node), status.DiskShare);
+    }
+
+    /// <summary>The limits with their usage. Omits the limits whose usage only a scan could find.</summary>
+    internal LimitReport[] LimitsOf(NodeStatus status)
+    {
+        EngineLimits cluster = status.Limits ?? Options.Replica.Limits;
+        (int requests, long requestBytes) = _broker.Node.RequestsUnderWay;
+        NodeGauges used = status.Gauges;
+        return
+        [
+            new("limits.maxQueues", used.Queues, cluster.MaxQueues),
+            new("limits.maxMessages", status.MessageCount, cluster.MaxMessages),
+            new("limits.maxBytes", used.Bytes, cluster.MaxBytes),
+            new("limits.maxKeys", used.RequestKeys, cluster.MaxKeys),
+            new("budgets.memoryBytes", used.MemoryBytes, Options.Replica.MemoryBudgetBytes),
+            new("budgets.diskBytes", used.FolderBytes, Options.DiskBudgetBytes),
+            new("budgets.maxRequests", requests, Options.MaxRequests),
+            new("budgets.maxRequestBytes", requestBytes, Options.MaxRequestBytes),
+            new("budgets.maxUncommittedEntries", used.UncommittedEntries, Options.Replica.Raft.MaxUncommittedEntries),
+            new("budgets.maxUncommittedBytes", used.UncommittedBytes, Options.Replica.Raft.MaxUncommittedBytes),
+            .. Http?.Limits ?? [],
+        ];
+    }
+}
+
+/// <summary>The part of a node's status that comes from the HTTP listener.</summary>
+public interface IHttpLoad
+{
+    /// <summary>The number of open HTTP connections.</summary>
+    int ConnectionCount { get; }
+
+    /// <summary>The maximum number of connections of each protocol.</summary>
+    int MaxConnections { get; }
+
+    /// <summary>Cancelled when the node begins to drain its _broker.Clients.</summary>
+    CancellationToken Draining { get; }
+
+    /// <summary>The limits of the <c>http</c> settings, with their usage.</summary>
+    IReadOnlyList<LimitReport> Limits { get; }
+}
+
+/// <summary>The status that a node sends to the other nodes.</summary>
+/// <param name="Role">leader, follower or candidate.</param>
+/// <param name="IsCurrent">Whether the node has a leader and is caught up.</param>
+/// <param name="AcceptsPublishes">False if the node's disk is full.</param>
+/// <param name="Connections">The number of AMQP connections.</param>
+/// <param name="Version">The version of the program.</param>
+/// <param name="Limits">The virtual hosts that use nearly their whole share of this node's connections or channels.</param>
+/// <param name="DiskShare">How the virtual hosts share the node's disk.</param>
+internal sealed record NodeFacts(
+    ClusterReport Cluster, string Role, bool IsCurrent, bool AcceptsPublishes, NodeGauges Gauges, long? MemoryBudgetBytes,
+    ProcessFacts Process, int Connections, string Version, int? CertificateDaysLeft, LimitUse[]? Limits = null,
+    DiskShare? DiskShare = null);

@@ -1,0 +1,197 @@
+using RaftMQ.Replica.Events;
+using static RaftMQ.Contracts.OverviewProblem;
+
+namespace RaftMQ.Monitoring.Status;
+
+/// <summary>The condition of a member, as far as the reporting node knows.</summary>
+public enum MemberState
+{
+    /// <summary>A learner that has no link with the reporting node, and has never replied.</summary>
+    Absent,
+
+    /// <summary>Any other member that has no link with the reporting node.</summary>
+    Disconnected,
+
+    /// <summary>The member's data folder is an older copy.</summary>
+    OlderCopy,
+
+    /// <summary>The member has a link, but has not replied to the leader for an election timeout.</summary>
+    Silent,
+
+    /// <summary>A learner, or a voter that receives a snapshot.</summary>
+    CatchingUp,
+
+    /// <summary>A voter without a known fault.</summary>
+    Active,
+}
+
+/// <summary>What is wrong with a cluster and its members. <c>raftmq cluster status</c> and the overview use this.</summary>
+public static class ClusterProblems
+{
+    /// <summary>Classifies a member of a report.</summary>
+    public static MemberState StateOf(ClusterMember member, ClusterReport report) => member switch
+    {
+        { Suffrage: ClusterMember.Learner, MatchIndex: null } when !IsLinked(member, report) => MemberState.Absent,
+        _ when !IsLinked(member, report) => MemberState.Disconnected,
+        { OlderCopy: true } => MemberState.OlderCopy,
+        { SilentMs: not null } => MemberState.Silent,
+        { Suffrage: ClusterMember.Learner } or { SnapshotBytes: not null } => MemberState.CatchingUp,
+        _ => MemberState.Active,
+    };
+
+    /// <summary>Remarks on the condition of a member; empty for a voter that is up to date.</summary>
+    public static IReadOnlyList<string> RemarksOn(ClusterMember member, ClusterReport report)
+    {
+        string? lag = LagOf(member, report) is { } entries and > 0
+            ? $"{Plural.Of((long)entries, "entry", "entries")} behind" : null;
+        string andLag = lag is null ? "" : $", {lag}";
+        IEnumerable<string> remarks = StateOf(member, report) switch
+        {
+            MemberState.Absent => ["not there yet"],
+            MemberState.Disconnected => [$"no link with node {report.Node}{andLag}"],
+            MemberState.OlderCopy => ["takes no part: its data folder is an older copy; its log says what to do"],
+            MemberState.Silent => [Silence(member.SilentMs!.Value) + andLag],
+            MemberState.CatchingUp => Progress(member, report),
+            _ => new[] { lag, Fullness(member) }.OfType<string>(),
+        };
+        return member.Replaces is { } other ? [.. remarks, $"replaces node {other}"] : [.. remarks];
+    }
+
+    /// <summary>Describes a member that has a link, but does not reply to the leader.</summary>
+    public static string Silence(long silentMs) =>
+        string.Create(CultureInfo.InvariantCulture, $"has not responded for {silentMs / 1_000.0:0.0} s");
+
+    /// <summary>
+    /// Describes the progress of a member that is catching up: how much it has received, and whether its disk is full.
+    /// </summary>
+    public static IReadOnlyList<string> Progress(ClusterMember member, ClusterReport report)
+    {
+        // The total size of a snapshot is unknown until the transfer ends.
+        FormattableString received = member switch
+        {
+            { SnapshotBytes: { } bytes } => (FormattableString)$"receives a snapshot: {bytes >> 20:N0} MiB so far",
+            _ when report.Node != report.Leader => $"receives the log",
+            _ => $"receives the log: {member.MatchIndex ?? 0:N0} of {report.CommitIndex:N0} entries",
+        };
+        string text = received.ToString(CultureInfo.InvariantCulture);
+        return Fullness(member) is { } full ? [text, full] : [text];
+    }
+
+    /// <summary>Names the nodes that are needed to create the cluster or to elect a leader; null if no node is missing.</summary>
+    public static (string What, string Advice)? WhyNoLeader(ClusterReport report) => report switch
+    {
+        { WaitingFor: { Count: > 0 } awaited } => (
+            $"node {report.Node} waits for {Plural.Nodes(awaited)}",
+            "start the missing nodes, or correct members in the configuration file of every node"),
+        { LostFolders: { } lost } => (
+            $"the data folders of {Plural.Nodes(lost)} are empty, and the other voters are too few to elect a leader",
+            "if the old folders cannot be restored: raftmq recover (docs/operations/recover-from-losing-a-majority.md)"),
+
+        // In a joint configuration, both the old and the new voters need a majority.
+        { Leader: null } => MissingVoters(report, ClusterMember.Incoming) ?? MissingVoters(report, ClusterMember.Outgoing),
+        _ => null,
+    };
+
+    /// <summary>
+    /// Says which members delay the activation of a newer cluster version; null if no member supports a newer version.
+    /// </summary>
+    public static string? VersionDelay(ClusterReport report)
+    {
+        int newest = report.Members.Max(member => member.NewestClusterVersion) ?? 0;
+        string[] waitsFor =
+        [
+            .. from member in report.Members
+               where member.NewestClusterVersion is not { } own || own < newest
+               select $"node {member.Node}, " + (member.NewestClusterVersion is { } supported
+                   ? $"whose program supports {supported}"
+                   : $"which has no link with node {report.Node}"),
+        ];
+        return report.ClusterVersion is null || newest <= report.ClusterVersion ? null
+            : waitsFor.Length == 0 ? $"version {newest} will be activated soon: every member supports it"
+            : $"version {newest} waits for {string.Join("; for ", waitsFor)}";
+    }
+
+    /// <summary>
+    /// How many committed entries a member lacks. Null unless the report comes from the leader, and the member is another node.
+    /// </summary>
+    internal static ulong? LagOf(ClusterMember member, ClusterReport report) =>
+        member.MatchIndex is { } match ? report.CommitIndex - Math.Min(match, report.CommitIndex) : null;
+
+    /// <summary>The problems of all members, for the overview.</summary>
+    internal static IEnumerable<OverviewProblem> Of(ClusterSurvey survey)
+    {
+        foreach (OverviewNode node in survey.Nodes)
+        {
+            NodeFacts? facts = survey.Facts.GetValueOrDefault(node.Node);
+            if (FaultOf(node, facts, survey) is var (code, defaultText, advice))
+            {
+                yield return new(Warning, code, $"node {node.Node}: {node.Remark ?? defaultText}", advice, node.Node);
+            }
+
+            foreach (OverviewProblem problem in facts is null ? [] : NodeProblems.OfResources(node.Node, facts))
+            {
+                yield return problem;
+            }
+        }
+
+        if (VersionDelay(survey.Report) is { } delay)
+        {
+            yield return new(Warning, "upgrade", delay, "run the same program on all nodes (docs/operations/upgrade.md)");
+        }
+    }
+
+    /// <summary>
+    /// The fault of a member; null for none. The caller shows the returned text only if the member has no remark.
+    /// </summary>
+    private static (string Code, string Text, string Advice)? FaultOf(ClusterMember member, NodeFacts? facts, ClusterSurvey all)
+    {
+        bool hasLeader = all.Report.Leader is not null;
+        if (facts?.Cluster.Problem is not null || member.OlderCopy == true)
+        {
+            return ("older-copy", "takes no part", facts?.Cluster.Problem ?? "its log says what to do");
+        }
+
+        // One missed reply does not prove that a member is down. If there is a leader, trust the leader's view of which members
+        // are silent.
+        if ((facts is null && !hasLeader) || !IsLinked(member, all.Report) || member.SilentMs > 0)
+        {
+            return (
+                "member-down", $"does not respond to node {all.Own.Cluster.Node}",
+                $"see that it runs, and that peers reach it at {member.Peer}; if it is lost: raftmq cluster replace");
+        }
+
+        if ((facts?.AcceptsPublishes ?? member.AcceptsPublishes) == false)
+        {
+            return (
+                "member-full", "its disk is full",
+                member.SnapshotBytes is null ? NodeProblems.FreeSpace : SnapshotNotStored.NoSpaceAdvice($"node {member.Node}"));
+        }
+
+        return facts is { IsCurrent: false } && hasLeader
+            ? ("member-behind", "is not caught up", "wait, and stop no other node meanwhile; if it lasts, check its disk")
+            : null;
+    }
+
+    private static (string What, string Advice)? MissingVoters(ClusterReport report, string ignoredSuffrage)
+    {
+        ClusterMember[] voters =
+            [.. report.Members.Where(member => member.Suffrage != ClusterMember.Learner && member.Suffrage != ignoredSuffrage)];
+        uint[] missing = [.. voters.Where(member => !IsLinked(member, report)).Select(member => member.Node)];
+        int needed = (voters.Length / 2) + 1;
+        return missing.Length == 0 || voters.Length - missing.Length >= needed ? null : (
+            $"node {report.Node} has no link with {Plural.Nodes(missing)}, and {needed} of {voters.Length} voters are "
+                + "needed to elect a leader",
+            "start the missing nodes; if nodes have moved, write the new addresses of all members into the "
+                + "configuration file of one node, and restart that node");
+    }
+
+    /// <summary>
+    /// Whether the reporting node has a link to a member. The reporting node knows the member's supported versions only while the
+    /// link exists.
+    /// </summary>
+    private static bool IsLinked(ClusterMember member, ClusterReport report) =>
+        member.Node == report.Node || member.NewestClusterVersion is not null;
+
+    private static string? Fullness(ClusterMember member) =>
+        member.AcceptsPublishes == false ? "its disk is full: it accepts no publishes" : null;
+}

@@ -1,0 +1,42 @@
+namespace RaftMQ.Monitoring.Status;
+
+/// <summary>
+/// Reads the state of this node, one read at a time and with a timeout. Local reads need this limit of their own: the node's
+/// request limit does not count them, and many reads at once would delay the heartbeats of the replica.
+/// </summary>
+/// <param name="timeout">How long a read may take, including the wait for its turn.</param>
+internal sealed class LocalReads(IQueueService queues, TimeSpan timeout)
+{
+    private readonly SemaphoreSlim _turn = new(1);
+
+    /// <returns>Null after the timeout. The result has no value while the node starts.</returns>
+    public async Task<ReadResult<TValue>?> ReadAsync<TValue>(Func<QueueEngine, TValue> read)
+    {
+        using var deadline = new CancellationTokenSource(timeout, queues.Clock);
+        try
+        {
+            await _turn.WaitAsync(deadline.Token);
+            return await ReadInTurnAsync(read).WaitAsync(deadline.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Runs a read, and lets the next read begin only when this read has finished, even after a timeout. So reads do not pile up
+    /// in a hanging replica.
+    /// </summary>
+    private async Task<ReadResult<TValue>> ReadInTurnAsync<TValue>(Func<QueueEngine, TValue> read)
+    {
+        try
+        {
+            return await queues.ReadLocalAsync(read, CancellationToken.None);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using static RaftMQ.Contracts.OverviewProblem;
+
+namespace RaftMQ.Monitoring.Status;
+
+/// <summary>What is wrong with one node, judged by the node's own status.</summary>
+internal static class NodeProblems
+{
+    public const string FreeSpace =
+        $"{Reason.FreeSpace}, or give the node more disk or memory (docs/operations/full-disks.md)";
+
+    /// <summary>A disk or a memory budget is reported when this fraction is used.</summary>
+    private const double NearlyFull = 0.9;
+
+    /// <summary>
+    /// A certificate is reported when it expires in fewer days than this. The warning in the node's log has the same threshold.
+    /// </summary>
+    private const int CertificateWarningDays = 30;
+    private const int CertificateCriticalDays = 7;
+
+    /// <summary>
+    /// Why this node refuses requests; null if the node serves them. Every user sees this problem in the overview.
+    /// </summary>
+    /// <param name="isHanging">Whether a read of the queues has timed out.</param>
+    public static OverviewProblem? WhyRefusing(ClusterReport own, NodeStatus status, bool isHanging) => status switch
+    {
+        { Phase: NodePhase.Recovering } =>
+            new(Critical, "starting", $"node {own.Node} is reading its disk", "wait, or ask another node"),
+        { Phase: NodePhase.Removed } =>
+            new(Critical, "not-a-member", $"node {own.Node} was removed", "stop it, and ask another node"),
+        _ when isHanging => new(
+            Critical, "not-responding", $"node {own.Node} is overloaded or hangs: it cannot read its queues in time",
+            "ask another node; if it lasts, check the CPU and the log of this node, and restart it"),
+        _ when own.Leader is null => NoLeader(own),
+        { IsClusterFull: true } => new(Critical, "nodes-full", "publishes are refused, because disks are full", FreeSpace),
+        _ => null,
+    };
+
+    /// <summary>Warns of memory, disk and certificates that will soon run out.</summary>
+    public static IEnumerable<OverviewProblem> OfResources(uint node, NodeFacts facts)
+    {
+        NodeGauges used = facts.Gauges;
+        if (facts is { AcceptsPublishes: true, MemoryBudgetBytes: { } budget } && used.MemoryBytes >= budget * NearlyFull)
+        {
+            long percent = used.MemoryBytes * 100 / Math.Max(1, budget);
+            yield return new(Warning, "memory", $"node {node} uses {percent} % of its memory budget", FreeSpace, node);
+        }
+
+        if (facts.AcceptsPublishes && used.FolderBytes > 0
+            && used.FolderBytes >= ((double)used.FolderBytes + used.FreeBytes) * NearlyFull)
+        {
+            yield return new(Warning, "disk", $"node {node} has {used.FreeBytes >> 20:N0} MiB left on its disk", FreeSpace, node);
+        }
+
+        if (facts.CertificateDaysLeft is { } days and < CertificateWarningDays)
+        {
+            string state = days < 0 ? "has expired" : $"expires within {Plural.Of(days + 1, "day")}";
+            yield return new(
+                days < CertificateCriticalDays ? Critical : Warning, "certificate", $"a certificate of node {node} {state}",
+                "renew it with raftmq secure (docs/operations/secure-a-cluster.md)", node);
+        }
+    }
+
+    private static OverviewProblem NoLeader(ClusterReport own)
+    {
+        (string what, string advice) = ClusterProblems.WhyNoLeader(own)
+            ?? ($"node {own.Node} knows none at the moment", "an election takes seconds; if it lasts, read the nodes' logs");
+        return new(Critical, "no-leader", $"no leader: {what}", advice);
+    }
+}
