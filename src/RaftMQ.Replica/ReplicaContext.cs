@@ -1,7 +1,6 @@
 namespace RaftMQ.Replica;
 
 /// <summary>The data that all parts of a replica share.</summary>
-/// <param name="identity">Cluster, node and incarnation of the data folder.</param>
 /// <param name="machine">The state up to the newest snapshot.</param>
 internal sealed class ReplicaContext(
     ReplicaOptions options, ServerIdentity identity, RaftCore core, QueueEngine machine, IReplicaPorts ports)
@@ -26,7 +25,6 @@ internal sealed class ReplicaContext(
     /// <summary>The last entry that is applied to the state machine.</summary>
     public LogPosition Applied { get; set; }
 
-    /// <summary>Cluster, node and incarnation. The cluster is known once the node is initialised.</summary>
     public ServerIdentity Identity { get; set; } = identity;
 
     /// <summary>The secret of the cluster; null until its first entry or a snapshot is applied.</summary>
@@ -41,8 +39,7 @@ internal sealed class ReplicaContext(
     /// <summary>The time for new log entries.</summary>
     public LogClock Clock { get; } = new();
 
-    /// <summary>Counts and logs invalid peer messages.</summary>
-    public WrongMessages WrongMessages => field ??= new WrongMessages(this);
+    public InvalidMessages InvalidMessages => field ??= new InvalidMessages(this);
 
     /// <summary>Monotonic milliseconds at the last <see cref="ClockInput"/>.</summary>
     public long NowMs { get; private set; }
@@ -50,13 +47,11 @@ internal sealed class ReplicaContext(
     /// <summary>The wall clock at the same moment, in Unix milliseconds.</summary>
     public long WallMs { get; private set; }
 
-    /// <summary>Whether the owner has asked the replica to stop.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>Whether a leader hands leadership over before it stops.</summary>
     public bool HandsOver { get; set; }
 
-    /// <summary>Why the replica has ended by itself; null while it runs.</summary>
     public ReplicaEnd? End { get; set; }
 
     /// <summary>Whether this node was a member of the cluster and no longer is.</summary>
@@ -86,18 +81,14 @@ internal sealed class ReplicaContext(
     public bool MayPropose => LeadsWithFullState && Clock.IsSet;
 
     /// <summary>Why this node refuses all requests of clients at the moment; null if it does not.</summary>
-    public RequestOutcome? Refusal
+    public RequestOutcome? Refusal => Core.Role switch
     {
-        get
-        {
-            bool isLeader = Core.Role == Role.Leader;
-            return IsStopping ? RequestOutcome.Stopping
-                : !isLeader && !Options.Forward ? RequestOutcome.NotLeader
-                : IsExcluded ? RequestOutcome.NoLeader
-                : !isLeader && IsLagging ? RequestOutcome.NotReady
-                : null;
-        }
-    }
+        _ when IsStopping => RequestOutcome.Stopping,
+        not Role.Leader when !Options.Forward => RequestOutcome.NotLeader,
+        _ when IsExcluded => RequestOutcome.NoLeader,
+        not Role.Leader when IsLagging => RequestOutcome.NotReady,
+        _ => null,
+    };
 
     /// <summary>The number of ticks since the start. No ticks happen while the process is suspended.</summary>
     public long Ticks { get; private set; }
@@ -123,7 +114,6 @@ internal sealed class ReplicaContext(
     public bool IsCaughtUp => IsMember && !IsLagging && Core.Leader is not null && Applied.Term == Core.CurrentTerm
         && Applied.Index >= (Core.Role == Role.Leader ? Core.CommitIndex : Core.LeaderCommit);
 
-    /// <summary>The election timeout in force.</summary>
     public int ElectionTimeoutMs => Core.ElectionTimeoutTicks * Options.Raft.TickMilliseconds;
 
     /// <summary>

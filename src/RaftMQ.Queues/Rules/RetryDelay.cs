@@ -7,7 +7,6 @@ internal static class RetryDelay
     /// The delay in milliseconds. Without a factor, it grows in equal steps, as in RabbitMQ 4.3. With a factor, a deterministic
     /// jitter subtracts up to a quarter, so that messages that failed together do not return together.
     /// </summary>
-    /// <param name="queue">The id of the queue.</param>
     /// <param name="failures">How often the message has failed; at least 1.</param>
     public static long Of(QueueSettings settings, uint queue, ulong position, int failures)
     {
@@ -23,7 +22,7 @@ internal static class RetryDelay
         }
 
         delay = Math.Min(delay, settings.MaxRetryDelayMs);
-        ulong hash = RecordHash.Of(Identity.Of(Identity.RetryDelay, queue), position, (ulong)failures);
+        ulong hash = RecordHash.Of(HashSeeds.Of(HashSeeds.RetryDelay, queue), position, (ulong)failures);
         return delay - (long)(hash % (((ulong)delay / 4) + 1));
     }
 }

@@ -21,7 +21,6 @@ internal sealed class ClientRequests(
     /// <summary>Whether a client of this node waits for a message.</summary>
     public bool AwaitsMessages => _polls.Any || _streamPolls.Any || _subscriptions.Any;
 
-    /// <summary>Starts an operation that a client of this node has sent.</summary>
     public void Start(PendingOperation operation)
     {
         operation.PollUntilMs = context.NowMs + operation.Request.WaitMs;
@@ -47,7 +46,7 @@ internal sealed class ClientRequests(
     }
 
     /// <summary>Lets a reader wait at the end of a stream.</summary>
-    public void Start(PendingAppend poll) => _streamPolls.Start(poll);
+    public void Start(PendingStreamPoll poll) => _streamPolls.Start(poll);
 
     /// <summary>Ends a request whose client has disconnected.</summary>
     public void Cancel(PendingRequest request)
@@ -68,7 +67,6 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Ends the requests whose deadline has passed.</summary>
     public void OnTick()
     {
         while (deadlines.TakeDue(context.NowMs) is { } due)
@@ -77,7 +75,7 @@ internal sealed class ClientRequests(
             {
                 Expire(operation);
             }
-            else if (due is PendingAppend poll)
+            else if (due is PendingStreamPoll poll)
             {
                 _streamPolls.End(poll, RequestOutcome.Replied);
             }
@@ -90,7 +88,6 @@ internal sealed class ClientRequests(
         reads.Retry();
     }
 
-    /// <summary>Serves the reads whose index is applied.</summary>
     public void ServeReads()
     {
         while (reads.TakeNext() is { } request)
@@ -106,7 +103,6 @@ internal sealed class ClientRequests(
         }
     }
 
-    /// <summary>Completes the requests whose payloads the disk has read.</summary>
     public void OnLoaded(IReadOnlyList<ReadOnlyMemory<byte>> payloads)
     {
         foreach ((IContentRequest request, ReceivedMessage[] messages) in contents.OnLoaded(payloads))
@@ -223,7 +219,7 @@ internal sealed class ClientRequests(
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && batches.CanSend:
-                // Keep waiting. If this publish were refused, the later publishes of its chain would overtake it.
+                // Keep waiting. If this publish were refused, the later publishes of its fence would overtake it.
                 operation.BeginWait(context, deadlines);
                 break;
             case OperationStage.Waiting when operation.Request.Chain is not null && context.Core.Leader is not null:
@@ -256,7 +252,7 @@ internal sealed class ClientRequests(
         {
             Refuse(operation, MayHappen(operation) ? RequestOutcome.OutcomeUnknown : ifNotDone);
         }
-        else if (request is PendingAppend poll)
+        else if (request is PendingStreamPoll poll)
         {
             _streamPolls.End(poll, ifNotDone);
         }
