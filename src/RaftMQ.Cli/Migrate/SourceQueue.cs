@@ -97,10 +97,14 @@ internal sealed class SourceQueue(IChannel channel, string name)
         }
     }
 
-    public Task AcknowledgeAsync(UnackedMessage message)
+    public async Task AcknowledgeAsync(IReadOnlyCollection<UnackedMessage> messages)
     {
-        _unprovenAcks++;
-        return _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        // Count all of them first, because the channel may fail in the middle.
+        _unprovenAcks += messages.Count;
+        foreach (UnackedMessage message in messages)
+        {
+            await _sender.SendAsync(channel.BasicAckAsync(message.Tag, multiple: false));
+        }
     }
 
     /// <summary>
