@@ -13,10 +13,7 @@ internal sealed partial class ApiClient
     /// <summary>A function that extends an error message with the reason why the cluster in the report has no leader.</summary>
     public Func<string, ClusterReport, string> ExplainNoLeader { get; init; } = (problem, _) => problem;
 
-    /// <summary>
-    /// After a cancelled request, a text that names the node whose response the search for the leader was waiting for. Null in
-    /// all other cases.
-    /// </summary>
+    /// <summary>The node that the search for the leader was waiting for when the request was cancelled; otherwise null.</summary>
     public string? AwaitedNode => Search.Awaited;
 
     private LeaderSearch Search => field ??= new LeaderSearch(this, nodes, report);

@@ -45,7 +45,7 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     /// <summary>The advice that is added to the error message if no node responds.</summary>
     public string Advice { get; init; } = "name another node with --url";
 
-    /// <summary>How long a silent node is awaited if the command can go on without that node.</summary>
+    /// <summary>How long to wait for a silent node if the command can continue without that node.</summary>
     internal TimeSpan SkipTimeout { get; set; } = credentials.ConnectTimeout / 4;
 
     /// <summary>
@@ -55,7 +55,10 @@ internal sealed partial class ApiClient(IReadOnlyList<Uri> nodes, ClientCredenti
     /// <exception cref="CommandFailedException">Other machines could read the secret.</exception>
     public void RequirePrivate() => Array.ForEach([.. nodes], credentials.RequirePrivate);
 
-    /// <summary>Returns the first node that is ready, or else the first that responds, or else the first. Chooses once.</summary>
+    /// <summary>
+    /// Returns the first node that is ready. If none is, returns the first node that responds, or else the first node in the
+    /// list. The result is cached.
+    /// </summary>
     public async Task<Uri> ChooseNodeAsync(CancellationToken cancellation)
     {
         var probe = new ApiRequest(HttpMethod.Get, "/healthz/ready") { Timeout = SkipTimeout };

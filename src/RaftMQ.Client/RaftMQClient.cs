@@ -112,7 +112,7 @@ public sealed partial class RaftMQClient : IDisposable
         ReceivedMessage message, TimeSpan? delay = null, CancellationToken cancellationToken = default) =>
         SettleAsync(message, "release", delay, lease: null, cancellationToken);
 
-    /// <summary>Gives up a message. The message is parked, or becomes a dead letter.</summary>
+    /// <summary>Rejects a message for good. The message is parked, or becomes a dead letter.</summary>
     /// <inheritdoc cref="AcceptAsync" path="/returns"/>
     public Task<bool> RejectAsync(ReceivedMessage message, CancellationToken cancellationToken = default) =>
         SettleAsync(message, "reject", delay: null, lease: null, cancellationToken);

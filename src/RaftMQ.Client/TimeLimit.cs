@@ -1,6 +1,8 @@
 namespace RaftMQ.Client;
 
-/// <summary>Is cancelled after a timeout, or when the caller cancels. Unlike a linked source, it takes a clock.</summary>
+/// <summary>
+/// A token source that is cancelled after a timeout, or when the caller cancels. Unlike a linked source, it uses a given clock.
+/// </summary>
 internal sealed class TimeLimit : CancellationTokenSource
 {
     private readonly CancellationTokenRegistration _caller;

@@ -194,7 +194,7 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         for (long delivered = before.Delivered; TimeProvider.System.GetElapsedTime(began) < ConsumerPatience; delivered =
             now.Delivered)
         {
-            // The log has this entry after the requests that the step has caused.
+            // This entry follows the requests that the step has caused, so they are applied when the entry is.
             now = await SkipToAsync(now.TimeMs + 1, cancellation).ConfigureAwait(false);
             if (now.Held > before.Held || now.Delivered != delivered)
             {

@@ -155,7 +155,7 @@ public sealed class EmbeddedNode
         }
         catch (InvalidOperationException)
         {
-            // A disposal must not hide the exception that has caused it. The node has logged its failure.
+            // Ignore the failure, which the node has logged. Throwing here would hide the exception that has caused the disposal.
         }
 
         _reservations.ForEach(socket => socket.Dispose());
@@ -234,7 +234,7 @@ public sealed class EmbeddedNode
         return address;
     }
 
-    /// <summary>A node from its start to its end.</summary>
+    /// <summary>One run of the node, from its start to its end.</summary>
     private sealed class Life(NodeLogs logs)
     {
         public NodeLogs Logs => logs;

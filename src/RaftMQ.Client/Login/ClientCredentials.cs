@@ -9,7 +9,7 @@ internal sealed class ClientCredentials
     /// <summary>The password or the token; null for neither.</summary>
     public AuthenticationHeaderValue? Authorization { get; init; }
 
-    /// <summary>The user of <see cref="Authorization"/> if the command has chosen that user by itself; otherwise null.</summary>
+    /// <summary>The user of <see cref="Authorization"/> if it is a default that nobody has named; otherwise null.</summary>
     public string? AssumedUser { get; init; }
 
     /// <summary>The client certificate, if there is one.</summary>

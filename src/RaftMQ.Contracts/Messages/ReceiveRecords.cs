@@ -104,8 +104,8 @@ public sealed record PeekedMessageResponse : MessageResponse
     public string? Group { get; init; }
 
     /// <summary>
-    /// Why the message is parked, why it is overdue in an exchange, or with state=blocking why it blocks its group. In words for
-    /// people.
+    /// A sentence for people: why the message is parked, why it is overdue in an exchange, or, with state=blocking, why it blocks
+    /// its group.
     /// </summary>
     public string? Why { get; init; }
 

@@ -21,7 +21,7 @@ public record SettleMessagesRequest
     [Range(0d, FieldBounds.MaxDelayMs)]
     public long? DelayMs { get; init; }
 
-    /// <summary>Only for extend: how long from now the client keeps the messages.</summary>
+    /// <summary>For extend: the new visibility timeout, from now.</summary>
     [Range(1d, FieldBounds.MaxDelayMs), DefaultValue(ReceiveMessagesRequest.DefaultVisibilityTimeoutMs)]
     public long? VisibilityTimeoutMs { get; init; }
 }

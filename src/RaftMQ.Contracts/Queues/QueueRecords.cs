@@ -41,13 +41,13 @@ public sealed record QueueResponse(
     /// <summary>Messages that wait for other messages of their group.</summary>
     public long Blocked { get; init; }
 
-    /// <summary>Of a stream: the offset of the oldest message.</summary>
+    /// <summary>For a stream: the offset of the oldest message.</summary>
     public long? FirstOffset { get; init; }
 
-    /// <summary>Of a stream: the offset that the next message gets.</summary>
+    /// <summary>For a stream: the offset that the next message gets.</summary>
     public long? NextOffset { get; init; }
 
-    /// <summary>Of a stream: the first 100 named readers. Missing in a list of queues.</summary>
+    /// <summary>For a stream: the first 100 named readers. Missing in a list of queues.</summary>
     public IReadOnlyList<OffsetResponse>? Offsets { get; init; }
 
     /// <summary>True while the deliveries are paused; otherwise missing.</summary>
@@ -58,7 +58,7 @@ public sealed record QueueResponse(
 }
 
 /// <summary>What a queue is doing now, and why.</summary>
-/// <param name="State">The first of the allowed values that applies.</param>
+/// <param name="State">The state of the queue. If several values apply, the first in the list of allowed values is shown.</param>
 /// <param name="Text">One sentence for people. Its words may change.</param>
 public sealed record QueueDiagnosis(
     [property: AllowedValues(
@@ -70,7 +70,7 @@ public sealed record QueueDiagnosis(
     /// <summary>The session of the first consumer that the text names.</summary>
     public string? Session { get; init; }
 
-    /// <summary>Missing in the first second of the node's history.</summary>
+    /// <summary>The message rates. Missing during the first second after the node has begun to take samples.</summary>
     public OverviewRates? Rates { get; init; }
 
     /// <summary>The publishes that the queue's limits have refused, since this node last loaded a snapshot.</summary>
@@ -79,7 +79,9 @@ public sealed record QueueDiagnosis(
     /// <summary>The age of the oldest message at the head of the ready, held or blocked messages.</summary>
     public long? OldestAgeMs { get; init; }
 
-    /// <summary>The number of messages, without delayed ones, at up to 31 times in the last hour. The oldest is first.</summary>
+    /// <summary>
+    /// Up to 31 samples of the queue's length in the last hour, the oldest first. Delayed messages do not count.
+    /// </summary>
     public IReadOnlyList<long> Lengths { get; init; } = [];
 
     /// <summary>

@@ -1,8 +1,7 @@
 namespace RaftMQ.Queues.Pages;
 
 /// <summary>The items of a collection at one moment.</summary>
-/// <param name="Hash">The sum of the hashes of the items.</param>
-internal readonly record struct CapturedPages<TKey, TValue>(Page<TKey, TValue>? Root, long Count, ulong Hash)
+internal readonly record struct CapturedPages<TKey, TValue>(Page<TKey, TValue>? Root, long Count)
 {
     public IEnumerable<(TKey Key, TValue Value)> Items()
     {

@@ -79,7 +79,7 @@ internal sealed partial class SortedPages<TKey, TValue>(PageStore<TKey, TValue> 
     /// <summary>
     /// A view of the current items that can be read while the collection changes; see <see cref="CaptureVersions.Begin"/>.
     /// </summary>
-    public CapturedPages<TKey, TValue> Capture() => new(_root, Count, Hash);
+    public CapturedPages<TKey, TValue> Capture() => new(_root, Count);
 
     /// <summary>Recalculates the hash of the items, to check <see cref="Hash"/>.</summary>
     public ulong ComputeHash()

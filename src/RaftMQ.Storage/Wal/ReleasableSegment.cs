@@ -6,5 +6,4 @@ namespace RaftMQ.Storage.Wal;
 /// <param name="HasTruncatedEntries">
 /// Whether the segment contains truncated entries. If so, two entries may have the same index.
 /// </param>
-internal readonly record struct ReleasableSegment(
-    string Name, SegmentHeader Header, LogIndex First, LogIndex Last, bool HasTruncatedEntries);
+internal readonly record struct ReleasableSegment(SegmentHeader Header, LogIndex First, LogIndex Last, bool HasTruncatedEntries);

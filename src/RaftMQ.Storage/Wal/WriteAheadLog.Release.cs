@@ -58,8 +58,7 @@ public sealed partial class WriteAheadLog
         }
 
         int number = _state.Segments.First;
-        return new ReleasableSegment(
-            SegmentName.Of((ulong)number), _state.Segments[number], first, last, _state.Segments.HasTruncatedEntries(number));
+        return new ReleasableSegment(Segments[number], first, last, Segments.HasTruncatedEntries(number));
     }
 
     /// <summary>Returns the oldest segments that have no entries after an index, without the current segment.</summary>
@@ -68,8 +67,7 @@ public sealed partial class WriteAheadLog
         LogIndex first = FirstIndex;
         for (int number = Segments.First; number < Segments.Last && _state.LastIn(number) is var last && last <= upTo; number++)
         {
-            yield return new ReleasableSegment(
-                SegmentName.Of((ulong)number), Segments[number], first, last, Segments.HasTruncatedEntries(number));
+            yield return new ReleasableSegment(Segments[number], first, last, Segments.HasTruncatedEntries(number));
             first = last.Next;
         }
     }
