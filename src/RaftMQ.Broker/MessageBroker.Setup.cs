@@ -21,10 +21,20 @@ public sealed partial class MessageBroker
     public async Task<(BrokerSession Session, bool FoundUsers)> BeginSetupAsync(CancellationToken cancellation)
     {
         await Accounts.ReadAsync(cancellation);
-        var login = new Login(CertificateLogin.NodeName, LoginMethod.Startup) { KeepsAdminRights = true };
-        var caller = new Caller(this, login, System.Net.IPAddress.Loopback);
-        return (new BrokerSession(this, caller, new OwnConnection(cancellation)), _firstAccounts.FoundUsers);
+        return (OwnSession(source: null, cancellation), _firstAccounts.FoundUsers);
     }
+
+    /// <summary>A session in which the node itself may do everything.</summary>
+    /// <param name="source">See <see cref="Login.Source"/>.</param>
+    internal BrokerSession OwnSession(string? source, CancellationToken cancellation)
+    {
+        var login = new Login(CertificateLogin.NodeName, LoginMethod.Startup) { Source = source };
+        return OwnSession(new Caller(this, login, IPAddress.Loopback), cancellation);
+    }
+
+    /// <summary>A session in which the node makes a change for a user, who could not make that change itself.</summary>
+    internal BrokerSession OwnSession(Caller user, CancellationToken cancellation) =>
+        new(this, user.WithAdminRights(), new OwnConnection(cancellation));
 
     /// <summary>Waits for <see cref="Setup"/>, at most as long as a request waits for a leader.</summary>
     private async Task WaitForSetupAsync(Credentials credentials, CancellationToken cancellation)

@@ -26,7 +26,7 @@ public sealed partial class MessageBroker
         StreamGaps = new StreamGaps(Clock);
         Audit = new AuditLog(auditLog, node, Clock);
         Passwords = new Passwords(options.PasswordIterations);
-        _firstAccounts = new FirstAccounts(node, options, Passwords, Audit);
+        _firstAccounts = new FirstAccounts(this, options);
         Accounts = new KnownAccounts(node, _firstAccounts);
         LoginTokens = new LoginTokens(this);
         _logins = new Logins(options, Accounts, Passwords, Clock);
@@ -88,12 +88,6 @@ public sealed partial class MessageBroker
     internal Turns StreamReads { get; } = new(16, 12);
 
     internal StreamGaps StreamGaps { get; }
-
-    /// <summary>
-    /// Limits the messages in flight that were published as part of a list of messages. A new list waits while its user has 4,000
-    /// such messages in flight. Otherwise a few connections would fill the node's input queues, which all users share.
-    /// </summary>
-    internal Turns ListedMessages { get; } = new(int.MaxValue, 4_000);
 
     /// <summary>Calls other nodes through a channel, and responds to their calls. Call this once the node has started.</summary>
     public void Connect(PeerRpcChannel channel) => (Peers.Send, channel.Responder) = (channel.AskAsync, Peers.RespondAsync);

@@ -39,6 +39,10 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         "single-active-consumer", 409, "only subscribed consumers get messages from this queue",
         "subscribe, or set singleActiveConsumer to false with PATCH /v1/queues/{queue}");
 
+    /// <summary>An AMQP consumer cannot subscribe, because it or another consumer of the queue is exclusive.</summary>
+    public static readonly Reason ExclusiveConsumer = new(
+        "exclusive-consumer", 409, "an exclusive consumer does not share its queue", "wait until the other consumers have ended");
+
     /// <summary>The request would remove or move messages of a stream.</summary>
     public static readonly Reason IsStream = new(
         "is-stream", 409, "the queue is a stream, which keeps its messages",
@@ -417,6 +421,7 @@ public sealed record Reason(string Token, int Status, string Title, string Advic
         QueueNotEmpty,
         QueueInUse,
         SingleActiveConsumer,
+        ExclusiveConsumer,
         IsStream,
         NotStream,
         StreamReplaced,

@@ -18,6 +18,9 @@ public interface IQueueService
     /// <summary>The number of requests in flight, and their encoded size.</summary>
     (int Count, long Bytes) RequestsUnderWay { get; }
 
+    /// <summary>The bound of the requests in flight. A list of publishes must enter it before the list is submitted.</summary>
+    RequestWindow Window { get; }
+
     /// <summary>
     /// Executes a request. The task ends at the latest at the request timeout, or when a long poll expires. Received messages
     /// count against <see cref="NodeOptions.MaxReceivedBytes"/> until <see cref="Release"/> is called.

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using RaftMQ.Storage.Transfer;
 
 namespace RaftMQ.Node;
@@ -16,12 +15,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     /// </summary>
     private const int MaxWaitingInputs = 131_072;
 
-    /// <summary>
-    /// The key under which reads count in the request limits. Reads have no virtual host, so together they count as one extra
-    /// virtual host.
-    /// </summary>
-    private const long Reads = -1;
-
     private readonly NodeOptions _options;
     private readonly IPeerNetwork _network;
     private readonly ILogger _logger;
@@ -32,14 +25,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private readonly TaskCompletionSource<NodeEnd> _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly BodyBudget _received;
     private readonly ConcurrentDictionary<Utf8Text, Action<MessageContent>> _replies = [];
-
-    /// <summary>
-    /// The requests in flight, by virtual host. The lock on this dictionary also guards the totals of all virtual hosts.
-    /// </summary>
-    private readonly Dictionary<long, (int Count, long Bytes)> _ofHosts = [];
     private readonly Lock _gate = new();
-    private int _count;
-    private long _bytes;
     private bool _hasEnded;
     private volatile bool _isStarted;
     private int _stopRequested;
@@ -56,6 +42,7 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
         _loads = new ThreadLoads(options.Clock);
         _inbox = new Inbox<ReplicaInput>(load: _loads.Replica);
         _received = new BodyBudget(options.MaxReceivedBytes);
+        Window = new RequestWindow(options.MaxRequests, options.MaxRequestBytes);
         _status = new StatusPublisher(options.Node, options.Clock);
         Inquiries = new PeerRpcChannel(network, () => Status.Identity, logger, options.Clock);
     }
@@ -73,7 +60,10 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     public NodeStatus Status => _status.Current;
 
     /// <inheritdoc/>
-    public (int Count, long Bytes) RequestsUnderWay => (Volatile.Read(ref _count), Volatile.Read(ref _bytes));
+    public (int Count, long Bytes) RequestsUnderWay => Window.InFlight;
+
+    /// <inheritdoc/>
+    public RequestWindow Window { get; }
 
     /// <summary>Completes when the node has ended, whether it was asked to stop or has failed.</summary>
     public Task<NodeEnd> Completion => _completion.Task;
@@ -109,7 +99,8 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
         BodyReservation? reservation = request.Kind == OperationKind.Receive ? new BodyReservation(_received) : null;
         var operation = new PendingOperation(request) { BodyReservation = reservation, Consumer = consumer };
-        ValueTask<OperationResult> result = PostLimitedAsync(operation, bytes, cancellation);
+        ValueTask<OperationResult> result =
+            request.ListCount > 0 ? PostAsync(operation, cancellation) : PostLimitedAsync(operation, bytes, cancellation);
         return reservation is null ? result : SettleAsync(reservation, result);
 
         static async ValueTask<OperationResult> SettleAsync(BodyReservation reservation, ValueTask<OperationResult> receive)
@@ -265,27 +256,20 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
     private async ValueTask<TResult> PostLimitedAsync<TResult>(
         PendingRequest<TResult> request, int bytes, CancellationToken cancellation)
     {
-        long host = request is PendingOperation operation ? operation.Request.Client.VirtualHost : Reads;
-
-        // Count at most the share of one virtual host. So an oversized request is accepted if it is the only request. It also
-        // does not use the part of the limit that is kept for other virtual hosts.
-        bytes = (int)Math.Min(bytes, SharedLimit.ShareOf(_options.MaxRequestBytes, 0));
-        NodeLimit exceeded = Enter(host, bytes);
-        try
+        uint? host = (request as PendingOperation)?.Request.Client.VirtualHost;
+        if (Window.TryEnter(host, bytes) is { } limit)
         {
-            if (exceeded == NodeLimit.None)
-            {
-                return await PostAsync(request, cancellation).ConfigureAwait(false);
-            }
-
-            var limit =
-                new LimitReached(exceeded, exceeded == NodeLimit.Requests ? _options.MaxRequests : _options.MaxRequestBytes);
             request.Refuse(RequestOutcome.Overloaded, Status.Leader, limit);
             return request.Result;
         }
+
+        try
+        {
+            return await PostAsync(request, cancellation).ConfigureAwait(false);
+        }
         finally
         {
-            Leave(host, bytes);
+            Window.Leave(host, bytes);
         }
     }
 
@@ -328,34 +312,6 @@ public sealed class RaftNode : IQueueService, IAsyncDisposable, IPeerEvents
 
         _status.OnStopped();
         _completion.SetResult(end);
-    }
-
-    /// <summary>Counts a request as in flight, even if the request exceeds a limit and must be refused.</summary>
-    /// <returns>The limit that the request exceeds, if any.</returns>
-    private NodeLimit Enter(long host, int bytes)
-    {
-        lock (_ofHosts)
-        {
-            ref (int Count, long Bytes) own = ref CollectionsMarshal.GetValueRefOrAddDefault(_ofHosts, host, out _);
-            (own, _count, _bytes) = ((own.Count + 1, own.Bytes + bytes), _count + 1, _bytes + bytes);
-            return own.Count > SharedLimit.ShareOf(_options.MaxRequests, _count - own.Count) ? NodeLimit.Requests
-                : bytes > 0 && own.Bytes > SharedLimit.ShareOf(_options.MaxRequestBytes, _bytes - own.Bytes)
-                    ? NodeLimit.RequestBytes
-                : NodeLimit.None;
-        }
-    }
-
-    private void Leave(long host, int bytes)
-    {
-        lock (_ofHosts)
-        {
-            (_count, _bytes) = (_count - 1, _bytes - bytes);
-            _ofHosts.Remove(host, out (int Count, long Bytes) own);
-            if (own.Count > 1)
-            {
-                _ofHosts.Add(host, (own.Count - 1, own.Bytes - bytes));
-            }
-        }
     }
 
     /// <summary>

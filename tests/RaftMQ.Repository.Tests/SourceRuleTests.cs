@@ -36,6 +36,13 @@ public sealed partial class SourceRuleTests
     public void No_error_is_swallowed() =>
         Programs.Where(path => EmptyCatch().IsMatch(Repository.Read(path))).ShouldBeEmpty();
 
+    /// <summary><c>BrokerSession.SubmitAsync</c> checks the permission. Any other way to the node could forget that.</summary>
+    [Fact]
+    public void Only_the_session_submits_requests_to_the_node() => Offenders("src", SubmitWithoutSession())
+        .Where(place => !place.StartsWith("src/RaftMQ.Node/", StringComparison.Ordinal))
+        .Select(place => place.Split(':')[0])
+        .ShouldBe(["src/RaftMQ.Broker/Session/BrokerSession.cs", "src/RaftMQ.Broker/Session/BrokerSession.cs"]);
+
     [Fact]
     public void Tests_wait_for_conditions_and_are_never_skipped() => Offenders("tests", FixedWait()).ShouldBeEmpty();
 
@@ -66,6 +73,9 @@ public sealed partial class SourceRuleTests
 
     private static bool IsSorted(string[] namespaces) => namespaces.SequenceEqual(
         namespaces.OrderBy(name => name.Split('.')[0] != "System").ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
+
+    [GeneratedRegex(@"(?<!\b_?session)\.SubmitAsync\(")]
+    private static partial Regex SubmitWithoutSession();
 
     [GeneratedRegex(@"^using ([\w.]+);$", RegexOptions.Multiline)]
     private static partial Regex UsedNamespace();

@@ -19,7 +19,7 @@ internal sealed class AmqpChannel
         (Number, Connection, Session) = (number, connection, connection.Session);
         Memory = new ChannelMemory(connection);
         Unsettled = new UnsettledMessages(Memory, connection.Clock);
-        Settlements = Session.CreateSettlements();
+        Settlements = Session.Consumers.CreateSettlements();
         Replies = new DirectReplies(this);
         Cancels = new CancelNotices(this);
         _transaction = new ChannelTransaction(this);
@@ -33,7 +33,7 @@ internal sealed class AmqpChannel
 
     public AmqpConnection Connection { get; }
 
-    public BrokerSession Session { get; }
+    public ConnectedSession Session { get; }
 
     public ChannelMemory Memory { get; }
 
@@ -229,7 +229,7 @@ internal sealed class AmqpChannel
         _publishes.Publisher.Complete();
         Settlements.Send();
         await Settlements.EndStreamsAsync();
-        await Session.WaitForDeadLettersAsync();
+        await Session.Consumers.WaitForDeadLettersAsync();
     }
 
     /// <summary>Stops new deliveries. The task completes when all deliveries that are not sent yet are in the outbox.</summary>
@@ -245,7 +245,7 @@ internal sealed class AmqpChannel
     {
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(0))
         {
-            Settlements.Add(message.Queue, outcome, message.Receipt);
+            Settlements.Add(message.Receipt, outcome);
         }
     }
 
@@ -303,7 +303,7 @@ internal sealed class AmqpChannel
         await Settlements.Returned;
         if (method == AmqpMethod.BasicCancel)
         {
-            await Session.WaitForDeadLettersAsync();
+            await Session.Consumers.WaitForDeadLettersAsync();
         }
 
         await Connection.Outbox.WhenSpaceAsync();
@@ -355,7 +355,7 @@ internal sealed class AmqpChannel
         if (!isMultiple && !_transaction.IsOn)
         {
             UnsettledMessage settled = Unsettled.Take(tag);
-            Settlements.Add(settled.Queue, outcome, settled.Receipt);
+            Settlements.Add(settled.Receipt, outcome);
             return;
         }
 
@@ -367,7 +367,7 @@ internal sealed class AmqpChannel
 
         foreach (UnsettledMessage message in Unsettled.TakeUpTo(tag))
         {
-            Settlements.Add(message.Queue, outcome, message.Receipt);
+            Settlements.Add(message.Receipt, outcome);
         }
     }
 }

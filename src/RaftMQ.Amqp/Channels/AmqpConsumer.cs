@@ -23,7 +23,7 @@ internal sealed class AmqpConsumer : IConsumer
     public AmqpConsumer(AmqpChannel channel, string tag)
     {
         (Channel, Tag, EncodedTag) = (channel, tag, FrameWriter.Encode(tag));
-        Subscription = channel.Session.CreateSubscription(this, channel.Settlements);
+        Subscription = channel.Session.Consumers.CreateSubscription(this, channel.Settlements);
     }
 
     public AmqpChannel Channel { get; }
@@ -137,7 +137,7 @@ internal sealed class AmqpConsumer : IConsumer
 
     /// <summary>Gives a message the next delivery tag of the channel.</summary>
     public ulong NextDeliveryTag(in Delivery delivery) =>
-        Channel.Unsettled.Add(delivery.Queue, Subscription.ReceiptOf(delivery), isRemembered: !NeedsNoAck, SharesPrefetch);
+        NeedsNoAck ? Channel.Unsettled.NextTag() : Channel.Unsettled.Add(Subscription.ReceiptOf(delivery), SharesPrefetch);
 }
 
 /// <summary>

@@ -22,11 +22,11 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     public async ValueTask AddAsync(NewMessage message)
     {
         await channel.Session.CheckPublishAsync(message);
-        if (_publishes.Count == BrokerSession.MaxTransactionMessages)
+        if (_publishes.Count == MessageSession.MaxTransactionMessages)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"a transaction may publish {BrokerSession.MaxTransactionMessages} messages; commit earlier");
+                $"a transaction may publish {MessageSession.MaxTransactionMessages} messages; commit earlier");
         }
 
         int maxBytes = channel.Session.Limits.MaxTransactionBytes;
@@ -87,19 +87,19 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
 
     private async ValueTask CommitAsync()
     {
-        // The queue name is left empty: each receipt comes with the id of its queue, and no error text needs the name.
-        Settlement[] settlements =
+        SettledReceipts[] settlements =
         [
-            .. _settled.Where(settled => !Settlements.IsOfStream(settled.Message.Receipt))
-                .GroupBy(settled => (settled.Message.Queue, settled.Outcome)).Select(group => new Settlement(
-                    default, group.Key.Outcome, [.. group.Select(settled => (group.Key.Queue, settled.Message.Receipt))])),
+            .. from settled in _settled
+               where !settled.Message.Receipt.IsOfStream
+               group settled.Message.Receipt.Receipt by (settled.Message.Queue, settled.Outcome) into receipts
+               select new SettledReceipts(receipts.Key.Queue, receipts.Key.Outcome, [.. receipts]),
         ];
-        if (_settled.Count > BrokerSession.MaxTransactionReceipts || settlements.Length > BrokerSession.MaxTransactionParts)
+        if (_settled.Count > MessageSession.MaxTransactionReceipts || settlements.Length > MessageSession.MaxTransactionParts)
         {
             throw new AmqpException(
                 ReplyCode.PreconditionFailed,
-                $"a transaction may settle {BrokerSession.MaxTransactionReceipts} messages of "
-                    + $"{BrokerSession.MaxTransactionParts} queues; commit earlier");
+                $"a transaction may settle {MessageSession.MaxTransactionReceipts} messages of "
+                    + $"{MessageSession.MaxTransactionParts} queues; commit earlier");
         }
 
         NewMessage[] messages = [.. _publishes];
@@ -129,9 +129,9 @@ internal sealed class ChannelTransaction(AmqpChannel channel)
     {
         foreach ((SettleOutcome outcome, UnsettledMessage message) in _settled)
         {
-            if (Settlements.IsOfStream(message.Receipt))
+            if (message.Receipt.IsOfStream)
             {
-                channel.Settlements.Add(message.Queue, outcome, message.Receipt);
+                channel.Settlements.Add(message.Receipt, outcome);
             }
         }
 

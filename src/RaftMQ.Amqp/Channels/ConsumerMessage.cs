@@ -53,7 +53,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
 
     private MessageContent Content => _loaded?.Value ?? MessageContent.Of(_kept);
 
-    private Receipt Receipt => consumer.Subscription.ReceiptOf(_delivery);
+    private DeliveryReceipt Receipt => consumer.Subscription.ReceiptOf(_delivery);
 
     /// <summary>The memory that <see cref="Keep"/> uses.</summary>
     public static int BytesToKeep(ReadOnlyMemory<byte> payload) =>
@@ -109,7 +109,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
         if (consumer.HasEnded)
         {
             _ = consumer.Subscription.StopDeliveriesAsync();
-            consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
+            consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Unseen);
             return false;
         }
 
@@ -120,7 +120,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     /// <summary>Returns the message to its place in the queue, as if it had never been delivered.</summary>
     public void ReturnUnseen()
     {
-        consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Unseen, Receipt);
+        consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Unseen);
         consumer.Channel.Settlements.Send();
     }
 
@@ -133,7 +133,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
             if (_delivery.IsOfStream)
             {
                 // The retention of the stream was faster. Only this node knows that the message occupies the prefetch.
-                consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Discard, Receipt);
+                consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Discard);
             }
 
             return false;
@@ -170,7 +170,7 @@ internal sealed class ConsumerMessage(AmqpConsumer consumer, in Delivery deliver
     {
         if (consumer.NeedsNoAck && _isWritten)
         {
-            consumer.Channel.Settlements.Add(_delivery.Queue, SettleOutcome.Accept, Receipt);
+            consumer.Channel.Settlements.Add(Receipt, SettleOutcome.Accept);
         }
     }
 

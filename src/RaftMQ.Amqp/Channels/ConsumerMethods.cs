@@ -117,7 +117,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         {
             foreach (AmqpConsumer consumer in _consumers.Values)
             {
-                QueueInfo? queue = await channel.Session.FindQueueAsync(consumer.Queue);
+                QueueInfo? queue = await channel.Session.Queues.FindAsync(consumer.Queue);
                 consumer.SharesPrefetch = queue?.Settings is not ({ Type: QueueType.Quorum } or { IsStream: true });
             }
         }
@@ -157,7 +157,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         }
 
         if (channel.Prefetch is { Limit: > 0 }
-            && (await channel.Session.FindQueueAsync(queue))?.Settings.Type == QueueType.Quorum)
+            && (await channel.Session.Queues.FindAsync(queue))?.Settings.Type == QueueType.Quorum)
         {
             throw new AmqpException(
                 ReplyCode.NotImplemented,
@@ -181,7 +181,7 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
     {
         string? name = StreamArguments.FirstIn(arguments);
         QueueInfo? found = name is not null ? await queues.RequireAsync(queue)
-            : StreamArguments.HasPriority(arguments) ? await channel.Session.FindQueueAsync(queue)
+            : StreamArguments.HasPriority(arguments) ? await channel.Session.Queues.FindAsync(queue)
             : null;
         if (found is { Settings.IsStream: true })
         {
@@ -299,10 +299,21 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
         var reader = new ArgumentReader(payload);
         reader.Short();
         (QueueName queue, bool needsNoAck) = (queues.Named(reader.ShortBytes()), reader.Octet() != 0);
-        Task<bool> get = channel.Session.GetAsync(queue, needsNoAck, (message, ready) => SendGetOk(message, ready, needsNoAck));
-        if (!await channel.Connection.ExecuteAsync(get, $"queue '{queue}'"))
+        var options = new ReceiveOptions(MaxMessages: 1) { AutoAccept = needsNoAck };
+        await channel.Connection.ExecuteAsync(channel.Session.Messages.ReceiveAsync(queue, options, Send), $"queue '{queue}'");
+
+        Task Send(ReceiveResult received)
         {
-            channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
+            if (received.Messages is [var message])
+            {
+                SendGetOk(message, received.Ready, needsNoAck);
+            }
+            else
+            {
+                channel.Reply(AmqpMethod.BasicGetEmpty, writer => writer.Octet(0));
+            }
+
+            return Task.CompletedTask;
         }
     }
 
@@ -328,20 +339,21 @@ internal sealed class ConsumerMethods(AmqpChannel channel, QueueMethods queues)
 
         // Delivery tags must increase in the order of sending. Otherwise an acknowledgement of all messages up to a tag would
         // remove a message that the client has not seen.
-        (uint queue, Receipt receipt) = (message.Delivery.Queue, message.Receipt);
-        channel.Connection.Outbox.Send(frames.Written, () => frames.SetLongLong(tagAt, NextGetTag(queue, receipt, needsNoAck)));
+        var receipt = new DeliveryReceipt(message.Delivery.Queue, message.Receipt);
+        channel.Connection.Outbox.Send(
+            frames.Written, () => frames.SetLongLong(tagAt, needsNoAck ? channel.Unsettled.NextTag() : NextGetTag(receipt)));
         if (needsNoAck)
         {
-            channel.Settlements.Add(queue, channel.HasEnded ? SettleOutcome.Close : SettleOutcome.Accept, receipt);
+            channel.Settlements.Add(receipt, channel.HasEnded ? SettleOutcome.Close : SettleOutcome.Accept);
         }
     }
 
-    private ulong NextGetTag(uint queue, Receipt receipt, bool needsNoAck)
+    private ulong NextGetTag(DeliveryReceipt receipt)
     {
-        ulong tag = channel.Unsettled.Add(queue, receipt, isRemembered: !needsNoAck, isShared: false);
-        if (channel.HasEnded && !needsNoAck)
+        ulong tag = channel.Unsettled.Add(receipt, isShared: false);
+        if (channel.HasEnded)
         {
-            channel.Settlements.Add(queue, SettleOutcome.Close, receipt);
+            channel.Settlements.Add(receipt, SettleOutcome.Close);
             channel.Settlements.Send();
         }
 

@@ -27,7 +27,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
     public void Begin(string consumerTag)
     {
         _tag = consumerTag;
-        _address = channel.Session.BeginReplies(Receive);
+        _address = channel.Session.Consumers.BeginReplies(Receive);
     }
 
     public void End()
@@ -70,7 +70,7 @@ internal sealed class DirectReplies(AmqpChannel channel)
         var frames = new FrameWriter();
         frames.BeginMethod(channel.Number, AmqpMethod.BasicDeliver);
         frames.ShortText(_tag);
-        frames.LongLong(channel.Unsettled.Add(0, default, isRemembered: false));
+        frames.LongLong(channel.Unsettled.NextTag());
         frames.Flag(false);
         frames.ShortBytes(default);
         frames.ShortBytes(reply.RoutingKey.Span);

@@ -11,7 +11,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
 
     private AmqpConnection Connection => channel.Connection;
 
-    private BrokerSession Session => channel.Session;
+    private ConnectedSession Session => channel.Session;
 
     private uint Host => Session.VirtualHost.Id;
 
@@ -35,13 +35,13 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         string target = $"{(binding.ToExchange ? "exchange" : "queue")} '{binding.Target}'";
         if (removes)
         {
-            await Connection.ExecuteIfFoundAsync(Session.UnbindAsync(binding), target);
+            await Connection.ExecuteIfFoundAsync(Session.Exchanges.UnbindAsync(binding), target);
             return;
         }
 
         try
         {
-            await Connection.ExecuteAsync(Session.BindAsync(binding), target);
+            await Connection.ExecuteAsync(Session.Exchanges.BindAsync(binding), target);
         }
         catch (AmqpException missing) when (missing.Code == ReplyCode.NotFound)
         {
@@ -53,7 +53,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
 
     private async Task RequireAsync(Utf8Text name)
     {
-        if (!name.IsEmpty && await Session.FindExchangeAsync(Host, name) is null)
+        if (!name.IsEmpty && await Session.Exchanges.FindAsync(Host, name) is null)
         {
             throw new AmqpException(ReplyCode.NotFound, $"no exchange '{name}' in vhost '{Session.VirtualHost.Name}'");
         }
@@ -87,12 +87,13 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
     {
         try
         {
-            await Connection.ExecuteAsync(Session.DeclareExchangeAsync(Host, name, settings), $"exchange '{name}'");
+            await Connection.ExecuteAsync(Session.Exchanges.DeclareAsync(Host, name, settings), $"exchange '{name}'");
         }
         catch (AmqpException refused) when (refused.Code is ReplyCode.PreconditionFailed or ReplyCode.AccessRefused)
         {
             // RabbitMQ needs the permissions for the alternate exchange only when it creates the exchange.
-            if (!Session.Caller.MayConfigureExchange(Host, name) || await Session.FindExchangeAsync(Host, name) is not { } found)
+            if (!Session.Caller.MayConfigureExchange(Host, name)
+                || await Session.Exchanges.FindAsync(Host, name) is not { } found)
             {
                 throw;
             }
@@ -115,7 +116,7 @@ internal sealed class ExchangeMethods(AmqpChannel channel)
         }
 
         await Connection.ExecuteIfFoundAsync(
-            Session.DeleteExchangeAsync(Host, name, ifUnused: (flags & 1) != 0), $"exchange '{name}'");
+            Session.Exchanges.DeleteAsync(Host, name, ifUnused: (flags & 1) != 0), $"exchange '{name}'");
         ReplyUnless(flags, 2, AmqpMethod.ExchangeDeleteOk);
     }
 

@@ -15,6 +15,10 @@ internal sealed class PublishMethods : IPublishListener
     /// <summary>The size of <see cref="_head"/>. Exchange and routing key always fit.</summary>
     private const int HeadBytes = 1_024;
 
+    /// <summary>The refusals of a publish that are the client's fault, and close its channel.</summary>
+    private static readonly Reason[] ChannelErrors =
+        [Reason.NoSuchExchange, Reason.InternalExchange, Reason.MessageTooLarge, Reason.TooMuchWork, Reason.BadValue];
+
     private readonly AmqpChannel _channel;
     private readonly ChannelTransaction _transaction;
 
@@ -161,14 +165,12 @@ internal sealed class PublishMethods : IPublishListener
         ulong tag = HasConfirms ? ++_lastTag : 0;
         AmqpConnection connection = _channel.Connection;
         RefusalCounters.RecordAmqpPublish(problem.Reason);
-        if (problem.Refusal
-            is Refusal.NoSuchExchange or Refusal.InternalExchange or Refusal.MessageTooLarge or Refusal.TooMuchWork
-            or Refusal.InvalidGroup)
+        if (ChannelErrors.Contains(problem.Reason))
         {
             string what = $"exchange '{Encoding.UTF8.GetString(message.Exchange.Span)}'";
             _channel.Close(connection.RefusalOf(problem, what), AmqpMethod.BasicPublish);
         }
-        else if (problem.Refusal == Refusal.NoSuchVirtualHost || problem.Reason == Reason.OutcomeUnknown)
+        else if (problem.Reason == Reason.NoSuchVirtualHost || problem.Reason == Reason.OutcomeUnknown)
         {
             // Close the connection instead of sending a nack, because a nack would claim that the message is not stored.
             _hasGap = true;
@@ -183,7 +185,7 @@ internal sealed class PublishMethods : IPublishListener
                 connection.Close(Refusals.OfLostMessage(problem));
             }
         }
-        else if (tag == 0 && problem.Refusal != Refusal.QueueFull)
+        else if (tag == 0 && problem.Reason != Reason.QueueFull)
         {
             // Without confirms, only a close can tell the client that a message is lost.
             connection.Close(Refusals.OfLostMessage(problem));

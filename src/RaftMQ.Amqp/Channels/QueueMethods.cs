@@ -18,7 +18,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
 
     private AmqpConnection Connection => channel.Connection;
 
-    private BrokerSession Session => Connection.Session;
+    private ConnectedSession Session => Connection.Session;
 
     /// <summary>
     /// Returns a name for a queue or a consumer. Clients keep such names across restarts of the node, so a counter would repeat.
@@ -57,7 +57,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
             await CreateAsync(name, isServerNamed: given.IsEmpty, flags, arguments);
         }
 
-        if (isPseudoQueue && $"{name}" != DirectReplies.QueueName && !await Session.IsReplyAwaitedAsync($"{name}"))
+        if (isPseudoQueue && $"{name}" != DirectReplies.QueueName && !await Session.Consumers.IsReplyAwaitedAsync($"{name}"))
         {
             throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         }
@@ -65,7 +65,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         // The declaration has succeeded, even if the queue has expired or was deleted after the declaration.
         QueueInfo? queue = isPseudoQueue ? null
             : isPassive ? await RequireAsync(name)
-            : await Session.FindQueueAsync(name);
+            : await Session.Queues.FindAsync(name);
         _last = name;
         if ((flags & NoWait) == 0)
         {
@@ -88,11 +88,11 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
     /// <exception cref="AmqpException">The queue is missing, or belongs to another connection.</exception>
     public async ValueTask<QueueInfo> RequireAsync(QueueName name)
     {
-        QueueInfo queue = await Session.FindQueueAsync(name)
+        QueueInfo queue = await Session.Queues.FindAsync(name)
             ?? throw new AmqpException(ReplyCode.NotFound, $"no queue '{name}' in vhost '{Session.VirtualHost.Name}'");
         if (queue.Owner != 0 || queue.Settings.ExpiresUnusedMs != 0)
         {
-            await Connection.ExecuteAsync(Session.TouchQueueAsync(name), $"queue '{name}'");
+            await Connection.ExecuteAsync(Session.Queues.TouchAsync(name), $"queue '{name}'");
         }
 
         return queue;
@@ -106,8 +106,8 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         }
 
         Task declared = Session.DeclareQueueAsync(
-            await Session.RefreshedVirtualHostAsync(), new Utf8Text(name.Utf8), arguments, (flags & Durable) != 0,
-            (flags & AutoDelete) != 0, (flags & Exclusive) != 0, isServerNamed);
+            new Utf8Text(name.Utf8), arguments, (flags & Durable) != 0, (flags & AutoDelete) != 0, (flags & Exclusive) != 0,
+            isServerNamed);
         await Connection.ExecuteAsync(declared, $"queue '{name}'");
     }
 
@@ -135,7 +135,7 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
     private async ValueTask PurgeAsync(ReadOnlyMemory<byte> payload)
     {
         (QueueName name, byte flags) = ReadName(payload);
-        long count = await Connection.ExecuteAsync(Session.PurgeAsync(name, includeParked: true), $"queue '{name}'");
+        long count = await Connection.ExecuteAsync(Session.Queues.PurgeAsync(name, includeParked: true), $"queue '{name}'");
         ReplyWithCount((flags & 1) != 0, AmqpMethod.QueuePurgeOk, count);
     }
 
@@ -144,7 +144,8 @@ internal sealed class QueueMethods(AmqpChannel channel, ExchangeMethods exchange
         (QueueName name, byte flags) = ReadName(payload);
         var options = new DeleteQueueOptions(IfEmpty: (flags & 2) != 0, IfUnused: (flags & 1) != 0, IgnoresDelivered: true);
         channel.Cancels.Hold();
-        Task<long> deleted = Session.DeleteQueueAsync(name, options);
+        await Session.Consumers.WaitForDeadLettersAsync(name);
+        Task<long> deleted = Session.Queues.DeleteAsync(name, options);
         long count = await Connection.ExecuteIfFoundAsync(deleted, $"queue '{name}'") ? await deleted : 0;
         ReplyWithCount((flags & 4) != 0, AmqpMethod.QueueDeleteOk, count);
         channel.Cancels.Release();

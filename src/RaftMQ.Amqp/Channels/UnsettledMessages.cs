@@ -10,7 +10,7 @@ namespace RaftMQ.Amqp.Channels;
 internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock)
 {
     /// <summary>The memory of one entry of the table, including its hash bucket.</summary>
-    private const int PlaceBytes = 64;
+    private const int PlaceBytes = 72;
 
     /// <summary>
     /// The capacity up to which the table is not shrunk, unless memory is scarce. So a consumer with a usual prefetch causes no
@@ -65,21 +65,25 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
         }
     }
 
-    /// <summary>Gives a message the next tag.</summary>
-    /// <param name="isRemembered">Whether the client will settle the message.</param>
+    /// <summary>The tag for a message that the client does not settle.</summary>
+    public ulong NextTag()
+    {
+        lock (_gate)
+        {
+            return ++_last;
+        }
+    }
+
+    /// <summary>Gives a message the next tag, and remembers the message until the client settles it.</summary>
     /// <param name="isShared">Whether the message counts for the shared prefetch.</param>
-    public ulong Add(uint queue, Receipt receipt, bool isRemembered, bool isShared = false)
+    public ulong Add(in DeliveryReceipt receipt, bool isShared)
     {
         lock (_gate)
         {
             _last++;
-            if (isRemembered)
-            {
-                _byTag.Add(_last, new UnsettledMessage(_last, queue, isShared, receipt, clock.NowMs()));
-                _shared += isShared ? 1 : 0;
-                CountCapacity();
-            }
-
+            _byTag.Add(_last, new UnsettledMessage(_last, isShared, receipt, clock.NowMs()));
+            _shared += isShared ? 1 : 0;
+            CountCapacity();
             return _last;
         }
     }
@@ -190,4 +194,7 @@ internal sealed class UnsettledMessages(ChannelMemory memory, TimeProvider clock
 /// <summary>A message that the client has received and not settled.</summary>
 /// <param name="IsShared">Whether the message counts for the shared prefetch.</param>
 /// <param name="SentMs">The <see cref="Clocks.NowMs"/> at which the message was sent.</param>
-internal readonly record struct UnsettledMessage(ulong Tag, uint Queue, bool IsShared, Receipt Receipt, long SentMs);
+internal readonly record struct UnsettledMessage(ulong Tag, bool IsShared, DeliveryReceipt Receipt, long SentMs)
+{
+    public uint Queue => Receipt.Queue;
+}

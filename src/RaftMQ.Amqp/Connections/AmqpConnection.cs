@@ -54,8 +54,8 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     public ClientMemory.Account Memory { get; }
 
-    /// <summary>The session with the broker. Null before the login; channels exist only after the login.</summary>
-    public BrokerSession Session { get; set; } = null!;
+    /// <summary>The session with the broker. Null until the handshake has opened the virtual host.</summary>
+    public ConnectedSession Session { get; set; } = null!;
 
     /// <summary>The current maximum size of a frame, in bytes.</summary>
     public int MaxFrameBytes { get; set; }
@@ -250,7 +250,7 @@ internal sealed class AmqpConnection : IConnectedClient, IDisposable
 
     private async Task LoadPayloadsAsync(List<ConsumerMessage> messages)
     {
-        MessageContent?[] payloads = await Session.LoadPayloadsAsync([.. messages.Select(message => message.Delivery)]);
+        MessageContent?[] payloads = await Session.Consumers.LoadPayloadsAsync([.. messages.Select(message => message.Delivery)]);
         for (int i = 0; i < payloads.Length; i++)
         {
             messages[i].SetPayload(payloads[i]);

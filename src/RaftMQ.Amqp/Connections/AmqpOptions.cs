@@ -9,12 +9,6 @@ public sealed record AmqpOptions
     /// <summary>The maximum number of connections that have not logged in yet.</summary>
     public int MaxHandshakes { get; init; } = 1_024;
 
-    /// <summary>The maximum number of published messages that wait for their confirm, for all clients together.</summary>
-    public int MaxPublishes { get; init; } = 8_192;
-
-    /// <summary>The maximum total size of the messages that wait for their confirm. A single message may be larger.</summary>
-    public long MaxPublishBytes { get; init; } = 32 * 1024 * 1024;
-
     /// <summary>
     /// The maximum memory of all connections together: unsent frames, incomplete frames and messages, open transactions,
     /// consumers and delivery tags. A single message or transaction may be larger. Paused publishes have a separate limit, which

@@ -22,7 +22,7 @@ internal sealed class ClientLimits
     /// is asked.
     /// </summary>
     /// <exception cref="AmqpException">A limit is reached. The new connection or channel is not counted.</exception>
-    public async ValueTask AddAsync(BrokerSession session, Resource resource)
+    public async ValueTask AddAsync(ConnectedSession session, Resource resource)
     {
         ClientKey key = KeyOf(session, resource);
         (long? ofUser, long? ofHost) = (session.Caller.Limits[resource], session.VirtualHost.Limits[resource]);
@@ -52,12 +52,13 @@ internal sealed class ClientLimits
             : $"connection refused for user '{key.User}': user connection limit ({ofUser}) is reached";
     }
 
-    public void Remove(BrokerSession session, Resource resource, int count = 1) => _counts.Add(KeyOf(session, resource), -count);
+    public void Remove(ConnectedSession session, Resource resource, int count = 1) =>
+        _counts.Add(KeyOf(session, resource), -count);
 
-    private static ClientKey KeyOf(BrokerSession session, Resource resource) =>
+    private static ClientKey KeyOf(ConnectedSession session, Resource resource) =>
         new(resource, session.VirtualHost.Id, session.Caller.Login.User);
 
-    private string? RefusalOnNode(BrokerSession session, Resource resource, ClientUse here)
+    private string? RefusalOnNode(ConnectedSession session, Resource resource, ClientUse here)
     {
         Login login = session.Caller.Login;
         string unit = ResourceRow.Of(resource).Unit;

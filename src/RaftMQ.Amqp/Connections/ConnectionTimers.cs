@@ -115,7 +115,7 @@ internal sealed class ConnectionTimers : IAsyncDisposable
     private async Task CloseLateChannelsAsync(List<(ushort Channel, uint Queue, long AgeMs)> oldest)
     {
         long?[] timeouts =
-            await _connection.Session.ReadConsumerTimeoutsMsAsync([.. oldest.Select(each => each.Queue)], _ended.Token);
+            await _connection.Session.Consumers.ReadTimeoutsMsAsync([.. oldest.Select(each => each.Queue)], _ended.Token);
         foreach (((ushort channel, _, long ageMs), long? timeoutMs) in oldest.Zip(timeouts))
         {
             if (ageMs > timeoutMs)

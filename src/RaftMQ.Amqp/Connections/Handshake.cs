@@ -42,7 +42,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             writer.LongBytes(Encoding.ASCII.GetBytes(_sasl.Mechanisms));
             writer.LongBytes("en_US"u8);
         }));
-        await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
+        BrokerSession login = await LogInAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionStartOk));
         connection.Outbox.Send(FrameWriter.Method(0, AmqpMethod.ConnectionTune, writer =>
         {
             writer.Short((ushort)_options.MaxChannels);
@@ -50,7 +50,7 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             writer.Short((ushort)_options.HeartbeatSeconds);
         }));
         int maxFrameBytes = Tune(await frames.ReadMethodAsync(AmqpMethod.ConnectionTuneOk));
-        await OpenAsync(await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
+        connection.Session = await OpenAsync(login, await frames.ReadMethodAsync(AmqpMethod.ConnectionOpen));
 
         // The memory of large frames is counted for a virtual host, so large frames are allowed only after connection.open.
         connection.Memory.Open(connection.Session.VirtualHost.Id);
@@ -68,12 +68,12 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
         new("capabilities", FieldTable.Of(Capabilities.Select(name => new KeyValuePair<string, object?>(name, true)))),
     ]);
 
-    private async Task LogInAsync(ReadOnlyMemory<byte> arguments)
+    private async Task<BrokerSession> LogInAsync(ReadOnlyMemory<byte> arguments)
     {
         (Credentials credentials, bool wantsReason) = ReadLogin(arguments);
         try
         {
-            connection.Session = await connection.Shares.Broker.LogInAsync(credentials, connection);
+            return await connection.Shares.Broker.LogInAsync(credentials, connection);
         }
         catch (ProblemException refused) when (!refused.Problem.IsAccessDenied)
         {
@@ -130,18 +130,18 @@ internal sealed class Handshake(AmqpConnection connection, FrameReader frames, C
             : throw new AmqpException(ReplyCode.NotAllowed, $"frames must have at least {LowestFrameBytes} bytes");
     }
 
-    private async Task OpenAsync(ReadOnlyMemory<byte> arguments)
+    private async Task<ConnectedSession> OpenAsync(BrokerSession login, ReadOnlyMemory<byte> arguments)
     {
         var name = new Utf8Text(new ArgumentReader(arguments).ShortBytes().ToArray());
         try
         {
-            await connection.Session.OpenAsync(name, connection.Shares.Publishes);
+            return await login.OpenAsync(connection, name, connection.Shares.Publishes);
         }
         catch (ProblemException refused) when (
             refused.Problem.IsAccessDenied || refused.Problem.Reason == Reason.NoSuchVirtualHost)
         {
             string reason = refused.Problem.IsAccessDenied
-                ? $"access to vhost '{name}' refused for user '{connection.Session.Caller.Login.User}'"
+                ? $"access to vhost '{name}' refused for user '{login.Caller.Login.User}'"
                 : $"vhost {name} not found";
             throw new AmqpException(ReplyCode.NotAllowed, reason) { Method = AmqpMethod.ConnectionOpen };
         }

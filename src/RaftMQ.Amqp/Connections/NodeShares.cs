@@ -11,7 +11,7 @@ internal sealed class NodeShares(MessageBroker broker, AmqpOptions options)
 
     public ClientMemory Memory { get; } = new(options.MaxMemoryBytes, options.ConnectionBytes, broker.Clock);
 
-    public PublishBudget Publishes { get; } = new(options.MaxPublishes, options.MaxPublishBytes, options.MaxMemoryBytes / 4);
+    public PublishBudget Publishes { get; } = new(broker, options.MaxMemoryBytes / 4);
 
     /// <summary>
     /// The rate limit for the warning about publishes without confirms. Some clients open a connection for each message.

@@ -7,17 +7,69 @@ internal static class Refusals
     public const string InternalError = "an internal error; see the log of the node";
 
     private const string NoLeader = "the cluster has no leader at the moment; connect again";
+    private const string DiskFull = $"a disk is full; {Reason.FreeSpace}, or free space on it";
+
+    /// <summary>The refusals with a reply code or a text of their own. Any other is 406 with the problem's text.</summary>
+    private static readonly Dictionary<Reason, Translate> Translations = new()
+    {
+        [Reason.Internal] = (_, _) => new(ReplyCode.InternalError, InternalError),
+        [Reason.NoSuchQueue] = (what, _) => new(ReplyCode.NotFound, $"no {what}"),
+        [Reason.NoSuchExchange] = (what, _) => new(ReplyCode.NotFound, $"no {what}"),
+        [Reason.NoSuchVirtualHost] = (what, _) => new(ReplyCode.NotAllowed, $"no vhost for {what}"),
+        [Reason.QueueLocked] = (what, _) => new(ReplyCode.ResourceLocked, $"cannot obtain exclusive access to locked {what}"),
+        [Reason.SettingsDiffer] = (what, _) => new(ReplyCode.PreconditionFailed, $"inequivalent arg for {what}"),
+        [Reason.ExchangeDiffers] = (what, _) => new(ReplyCode.PreconditionFailed, $"inequivalent arg for {what}"),
+        [Reason.SingleActiveConsumer] = (what, _) => new(
+            ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
+        [Reason.IsStream] = (what, _) => new(
+            ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, a stream; use basic.consume"),
+        [Reason.StaleReceipt] = (_, _) => new(
+            ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
+        [Reason.TransactionTooLarge] = (_, problem) => new(
+            ReplyCode.PreconditionFailed, (problem with { Advice = "commit earlier" }).Text),
+        [Reason.ExclusiveConsumer] = (what, _) => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
+        [Reason.ReservedExchange] = (what, _) => new(
+            ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
+        [Reason.InternalExchange] = (what, _) => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),
+        [Reason.MessageTooLarge] = (what, problem) => new(
+            ReplyCode.PreconditionFailed, $"the message is larger than the maximum of {problem.Limit} bytes ({what})"),
+        [Reason.QueueInUse] = (what, _) => new(ReplyCode.PreconditionFailed, $"{what} in use"),
+        [Reason.ExchangeInUse] = (what, _) => new(ReplyCode.PreconditionFailed, $"{what} in use"),
+        [Reason.QueueNotEmpty] = (what, _) => new(ReplyCode.PreconditionFailed, $"{what} not empty"),
+        [Reason.BadQueueName] = (what, _) => new(
+            ReplyCode.PreconditionFailed,
+            $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
+    };
+
+    /// <summary>The reasons that concern this node, not the request. They close the connection with 320.</summary>
+    private static readonly Dictionary<Reason, string> OfNode = new()
+    {
+        [Reason.NoLeader] = NoLeader,
+        [Reason.NotReady] = NoLeader,
+        [Reason.NotAMember] = NoLeader,
+        [Reason.NotLeader] = "the node cannot do this now; try again",
+        [Reason.Stopping] = Stopping,
+        [Reason.OutcomeUnknown] = "no result in time; the last method may have been executed",
+        [Reason.Overloaded] = "the node is overloaded; try again",
+        [Reason.DiskFull] = DiskFull,
+        [Reason.NodesFull] = DiskFull,
+    };
+
+    private delegate AmqpException Translate(string what, Problem problem);
 
     /// <param name="what">The subject of the request, for example "queue 'a' in vhost '/'".</param>
-    public static AmqpException Of(Problem problem, string what) =>
-        problem.Reason == Reason.Internal && problem.Refusal == Refusal.None ? new(ReplyCode.InternalError, InternalError)
-        : problem.IsAccessDenied ? new(ReplyCode.AccessRefused, problem.Text)
-        : problem.IsOfAccessCheck ? new(ReplyCode.ConnectionForced, problem.Text)
-        : problem.IsComplete ? new(ReplyCode.PreconditionFailed, problem.Text)
-        : problem.Refusal != Refusal.None || problem.Reason == Reason.TransactionTooLarge ? OfRefusal(problem, what)
-        : OfOutcome(problem);
+    public static AmqpException Of(Problem problem, string what) => problem switch
+    {
+        { Cause: { } cause } => Of(cause, what),
+        { IsAccessDenied: true } => new(ReplyCode.AccessRefused, problem.Text),
+        { IsOfAccessCheck: true } when problem.Reason != Reason.Internal => new(ReplyCode.ConnectionForced, problem.Text),
+        { IsComplete: true } => new(ReplyCode.PreconditionFailed, problem.Text),
+        _ when OfNode.TryGetValue(problem.Reason, out string? text) => new(ReplyCode.ConnectionForced, text),
+        _ when Translations.TryGetValue(problem.Reason, out Translate? translate) => translate(what, problem),
+        _ => new(ReplyCode.PreconditionFailed, $"{what}: {problem.Text}"),
+    };
 
-    public static AmqpException Of(SessionEnd end, BrokerSession session) => end switch
+    public static AmqpException Of(SessionEnd end, ConnectedSession session) => end switch
     {
         SessionEnd.Lost => new(ReplyCode.ConnectionForced, NoLeader),
         SessionEnd.CutOff => new(ReplyCode.ConnectionForced, "this node is cut off from the cluster; connect to another one"),
@@ -33,55 +85,13 @@ internal static class Refusals
     /// <summary>
     /// The error that closes the connection when a message is not stored, or may not be stored, and a nack cannot report that.
     /// </summary>
-    public static AmqpException OfLostMessage(Problem problem) => problem.Refusal switch
+    public static AmqpException OfLostMessage(Problem problem) => problem.Reason switch
     {
-        Refusal.None => OfOutcome(problem),
-        Refusal.NoSuchVirtualHost => new(ReplyCode.ConnectionForced, "the vhost was deleted"),
+        var reason when OfNode.TryGetValue(reason, out string? text) => new(ReplyCode.ConnectionForced, text),
+        var reason when reason == Reason.NoSuchVirtualHost => new(ReplyCode.ConnectionForced, "the vhost was deleted"),
         _ => new(ReplyCode.ResourceError, $"a message was refused: {problem.Text}"),
     };
 
     /// <summary>Whether this node reaches no leader, so that the client should try another node.</summary>
-    public static bool IsNoLeader(Problem problem) =>
-        problem.Reason == Reason.NoLeader || problem.Reason == Reason.NotReady || problem.Reason == Reason.NotAMember;
-
-    /// <summary>The error for a request that did not reach the queues, or whose outcome is unknown.</summary>
-    private static AmqpException OfOutcome(Problem problem) => new(
-        ReplyCode.ConnectionForced,
-        problem.Reason switch
-        {
-            _ when IsNoLeader(problem) => NoLeader,
-            var reason when reason == Reason.Stopping => Stopping,
-            var reason when reason == Reason.OutcomeUnknown => "no result in time; the last method may have been executed",
-            var reason when reason == Reason.Overloaded => "the node is overloaded; try again",
-            var reason when reason == Reason.DiskFull || reason == Reason.NodesFull =>
-                $"a disk is full; {Reason.FreeSpace}, or free space on it",
-            _ => "the node cannot do this now; try again",
-        });
-
-    private static AmqpException OfRefusal(Problem problem, string what) => problem.Refusal switch
-    {
-        Refusal.NoSuchQueue or Refusal.NoSuchExchange or Refusal.NoSuchConsumer => new(ReplyCode.NotFound, $"no {what}"),
-        Refusal.NoSuchVirtualHost => new(ReplyCode.NotAllowed, $"no vhost for {what}"),
-        Refusal.Locked => new(ReplyCode.ResourceLocked, $"cannot obtain exclusive access to locked {what}"),
-        Refusal.SettingsDiffer => new(ReplyCode.PreconditionFailed, $"inequivalent arg for {what}"),
-        Refusal.SingleActiveConsumer => new(
-            ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, which has a single active consumer"),
-        Refusal.IsStream => new(ReplyCode.ResourceLocked, $"basic.get is not supported on {what}, a stream; use basic.consume"),
-        Refusal.StaleReceipt => new(
-            ReplyCode.PreconditionFailed, "the transaction settles a message that has left its queue; nothing was committed"),
-        Refusal.TooManyRoutedMessages => new(
-            ReplyCode.PreconditionFailed,
-            $"a transaction may add {problem.Limit} messages to queues, counted once for each queue; commit earlier"),
-        Refusal.ExclusiveConsumer => new(ReplyCode.AccessRefused, $"{what} in exclusive use"),
-        Refusal.Reserved => new(ReplyCode.AccessRefused, $"the predefined {what} cannot be changed like this"),
-        Refusal.InternalExchange => new(ReplyCode.AccessRefused, $"cannot publish to internal {what}"),
-        Refusal.MessageTooLarge => new(
-            ReplyCode.PreconditionFailed, $"the message is larger than the maximum of {problem.Limit} bytes ({what})"),
-        Refusal.InUse => new(ReplyCode.PreconditionFailed, $"{what} in use"),
-        Refusal.NotEmpty => new(ReplyCode.PreconditionFailed, $"{what} not empty"),
-        Refusal.InvalidName => new(
-            ReplyCode.PreconditionFailed,
-            $"the name of {what} is not allowed; use 1 to {QueueName.MaxBytes} bytes of UTF-8 without control characters"),
-        _ => new(ReplyCode.PreconditionFailed, $"{what}: {problem.Text}"),
-    };
+    public static bool IsNoLeader(Problem problem) => OfNode.GetValueOrDefault(problem.Reason) == NoLeader;
 }

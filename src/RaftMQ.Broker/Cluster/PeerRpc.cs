@@ -91,6 +91,8 @@ internal readonly record struct PeerReply<T>(uint Node, T? Value, bool WasSent)
 [JsonSerializable(typeof(ChangeVerdict))]
 [JsonSerializable(typeof(ConnectionClose))]
 [JsonSerializable(typeof(CloseVerdict))]
+[JsonSerializable(typeof(ReplyAddressRequest))]
+[JsonSerializable(typeof(ReplyAddressReply))]
 [JsonSerializable(typeof(CountRequest))]
 [JsonSerializable(typeof(CountReply))]
 [JsonSourceGenerationOptions(

@@ -10,12 +10,16 @@ internal sealed class RemoteClients
 
     private readonly PeerRpc _peers;
     private readonly PeerRpc.Method<ConnectionClose, CloseVerdict> _close;
+    private readonly PeerRpc.Method<ReplyAddressRequest, ReplyAddressReply> _findReplyAddress;
 
     public RemoteClients(PeerRpc peers, ClientDirectory clients, uint self)
     {
         _peers = peers;
         _close = peers.Define<ConnectionClose, CloseVerdict>(
             "close", PeerJson.Default, close => Task.FromResult<CloseVerdict?>(new(CloseHere(clients, self, close))));
+        _findReplyAddress = peers.Define<ReplyAddressRequest, ReplyAddressReply>(
+            "reply-address", PeerJson.Default,
+            request => Task.FromResult<ReplyAddressReply?>(new(ReplyAddresses.ContainsKey(request.RoutingKey))));
         PeerRpc.Method<CountRequest, CountReply> count = peers.Define<CountRequest, CountReply>(
             "count", PeerJson.Default,
             request => Task.FromResult(request.Key.User is null ? null : new CountReply(clients.Counts.OnThisNode(request.Key))));
@@ -23,6 +27,9 @@ internal sealed class RemoteClients
             .Where(reply => reply.Node != self)
             .Aggregate(default(ClientUse), (sum, reply) => sum.Plus(reply.Value?.Use ?? default));
     }
+
+    /// <summary>The set of the routing keys at which clients of this node wait for direct replies.</summary>
+    public ConcurrentDictionary<string, bool> ReplyAddresses { get; } = [];
 
     /// <summary>The id of a connection includes its start, because the session ids of a busy node wrap around.</summary>
     public static string IdOf(uint node, uint session, long connectedMs) => $"{node}-{session}-{connectedMs}";
@@ -53,6 +60,9 @@ internal sealed class RemoteClients
             Reason.NoSuchConnection, $"no connection '{close.Id}'{channel}{unreached}", Reason.NoSuchConnection.Advice));
     }
 
+    public async Task<bool> HasReplyAddressAsync(string routingKey) => ReplyAddresses.ContainsKey(routingKey)
+        || (await _findReplyAddress.CallAllAsync(new(routingKey), _countTimeout)).Any(reply => reply.Value?.Exists == true);
+
     private static bool CloseHere(ClientDirectory clients, uint self, ConnectionClose close)
     {
         IListedClient? client = clients.Find(close.Id) ?? clients.All.FirstOrDefault(each => close.Id == $"{self}-{each.Session}"
@@ -73,6 +83,10 @@ internal sealed record ConnectionClose(string Id, string Reason, int? Channel = 
 
 /// <param name="IsClosed">False if the node has no such connection or channel.</param>
 internal sealed record CloseVerdict(bool IsClosed);
+
+internal sealed record ReplyAddressRequest(string RoutingKey);
+
+internal sealed record ReplyAddressReply(bool Exists);
 
 internal sealed record CountRequest(ClientKey Key);
 

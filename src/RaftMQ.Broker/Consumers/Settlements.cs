@@ -18,25 +18,22 @@ public sealed class Settlements
     private const int MaxStoppedCursors = 64;
 
     /// <summary>
-    /// The pool of groups. A group keeps up to 16 KiB, and only a few of a node's channels need a group at the same time.
+    /// A pool, because each object keeps up to 16 KiB, and only a few of a node's channels need one at the same time.
     /// </summary>
-    private static readonly ObjectPool<Group> _groups = ObjectPool.Create<Group>();
+    private static readonly ObjectPool<PendingSettle> _pool = ObjectPool.Create<PendingSettle>();
 
-    private readonly BrokerSession _session;
+    private readonly ConnectedSession _session;
     private readonly Lock _gate = new();
-    private readonly Dictionary<uint, Group> _byQueue = new(KeyedHash.ComparerOf<uint>());
+    private readonly Dictionary<uint, PendingSettle> _byQueue = new(KeyedHash.ComparerOf<uint>());
 
     /// <summary>The number of acknowledgements that may still linger, and the task of the last of them.</summary>
     private (int Count, Task Done) _lingering = (0, Task.CompletedTask);
 
-    /// <summary>
-    /// The cursors of streams, by a negative id. The engine knows no delivery from a stream, so its receipt has this id instead
-    /// of a delivery count. The table is replaced for each change, and is read without a lock.
-    /// </summary>
-    private ImmutableDictionary<int, StreamCursor> _cursors = [];
-    private int _lastCursor;
+    /// <summary>The cursors of streams, by id. The table is replaced for each change, and is read without a lock.</summary>
+    private ImmutableDictionary<uint, StreamCursor> _cursors = [];
+    private uint _lastCursor;
 
-    internal Settlements(BrokerSession session) => _session = session;
+    internal Settlements(ConnectedSession session) => _session = session;
 
     /// <summary>
     /// Completes when the messages that the client has returned are back in their queues. Await this task before reading a queue;
@@ -47,33 +44,31 @@ public sealed class Settlements
     /// <summary>Completes when the acknowledgements that may still linger are stored.</summary>
     public Task Lingered => _lingering is { Count: > 0, Done: var done } ? done : Task.CompletedTask;
 
-    /// <summary>Whether a receipt is from a stream. Only <see cref="Add"/> can settle it; a transaction cannot.</summary>
-    public static bool IsOfStream(Receipt receipt) => receipt.DeliveryCount < 0;
-
     /// <summary>Settles a message that this session has received. The permission is not checked again.</summary>
-    public void Add(uint queue, SettleOutcome outcome, Receipt receipt)
+    public void Add(in DeliveryReceipt delivery, SettleOutcome outcome)
     {
-        if (IsOfStream(receipt))
+        (uint queue, Receipt receipt) = delivery;
+        if (delivery.IsOfStream)
         {
-            _cursors.GetValueOrDefault(receipt.DeliveryCount)?.Settle(StreamView.OffsetOf(receipt.Position), outcome);
+            _cursors.GetValueOrDefault(delivery.Cursor)?.Settle(StreamView.OffsetOf(receipt.Position), outcome);
             return;
         }
 
         lock (_gate)
         {
-            if (!_byQueue.TryGetValue(queue, out Group? group))
+            if (!_byQueue.TryGetValue(queue, out PendingSettle? pending))
             {
-                group = _groups.Get();
-                _byQueue.Add(queue, group);
+                pending = _pool.Get();
+                _byQueue.Add(queue, pending);
             }
 
-            if (group.Outcome != outcome || group.Receipts.Count == MaxReceipts)
+            if (pending.Outcome != outcome || pending.Receipts.Count == MaxReceipts)
             {
-                Send(queue, group, maxLingering: 0);
-                group.Outcome = outcome;
+                Send(queue, pending, maxLingering: 0);
+                pending.Outcome = outcome;
             }
 
-            group.Receipts.Add(receipt);
+            pending.Receipts.Add(receipt);
         }
     }
 
@@ -86,10 +81,10 @@ public sealed class Settlements
     {
         lock (_gate)
         {
-            foreach ((uint queue, Group group) in _byQueue)
+            foreach ((uint queue, PendingSettle pending) in _byQueue)
             {
-                Send(queue, group, maxLingering);
-                _groups.Return(group);
+                Send(queue, pending, maxLingering);
+                _pool.Return(pending);
             }
 
             _byQueue.Clear();
@@ -105,16 +100,16 @@ public sealed class Settlements
     /// Returns the id for the receipts of a new cursor. Forgets the stopped cursors that are no longer needed.
     /// Only the reader of the connection calls this method.
     /// </summary>
-    internal int Register(StreamCursor cursor)
+    internal uint Register(StreamCursor cursor)
     {
-        ILookup<bool, int> isNeeded = _cursors.Where(each => each.Value.IsStopped)
+        ILookup<bool, uint> isNeeded = _cursors.Where(each => each.Value.IsStopped)
             .ToLookup(each => each.Value.IsNeededBeside(cursor), each => each.Key);
         _cursors = _cursors.RemoveRange(isNeeded[false].Concat(isNeeded[true].Order().SkipLast(MaxStoppedCursors)));
         do
         {
-            _lastCursor = (_lastCursor + 1) | int.MinValue;
+            _lastCursor++;
         }
-        while (!ImmutableInterlocked.TryAdd(ref _cursors, _lastCursor, cursor));
+        while (_lastCursor == 0 || !ImmutableInterlocked.TryAdd(ref _cursors, _lastCursor, cursor));
 
         return _lastCursor;
     }
@@ -123,27 +118,41 @@ public sealed class Settlements
     internal Task StoreStoppedAsync() =>
         Task.WhenAll(_cursors.Values.Where(cursor => cursor.IsStopped).Select(cursor => cursor.StoreAsync()));
 
-    private void Send(uint queue, Group group, int maxLingering)
+    private void Send(uint queue, PendingSettle pending, int maxLingering)
     {
-        if (group.Receipts.Count > 0)
+        if (pending.Receipts.Count > 0)
         {
-            var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(group.Receipts));
-            var settle = new Settle(queue, group.Outcome, receipts);
-            int lingering = (_lingering.Done.IsCompleted ? 0 : _lingering.Count) + group.Receipts.Count;
-            bool mayLinger = group.Outcome == SettleOutcome.Accept && lingering <= maxLingering;
-            Task done = _session.ExecuteWithRetryAsync(settle, mayLinger: mayLinger);
+            var receipts = ReceiptList.Of(CollectionsMarshal.AsSpan(pending.Receipts));
+            var settle = new Settle(queue, pending.Outcome, receipts);
+            int lingering = (_lingering.Done.IsCompleted ? 0 : _lingering.Count) + pending.Receipts.Count;
+            bool mayLinger = pending.Outcome == SettleOutcome.Accept && lingering <= maxLingering;
+            Task done = _session.SubmitWithRetryAsync(_session.Encode(settle) with { MayLinger = mayLinger });
             _lingering = (mayLinger ? lingering : 0, done);
-            Returned = group.Outcome == SettleOutcome.Accept ? Returned : done;
-            group.Receipts.Clear();
-            _session.DeadLetters.OnSettled(settle, done);
+            Returned = pending.Outcome == SettleOutcome.Accept ? Returned : done;
+            pending.Receipts.Clear();
+            _session.Consumers.DeadLetters.OnSettled(settle, done);
         }
     }
 
     /// <summary>Consecutive settlements of one queue with the same outcome.</summary>
-    private sealed class Group
+    private sealed class PendingSettle
     {
         public SettleOutcome Outcome { get; set; }
 
         public List<Receipt> Receipts { get; } = [];
     }
+}
+
+/// <summary>Names a delivery to a <see cref="ConnectedSession"/>, so that the client can settle the delivery.</summary>
+/// <param name="Queue">The id of the queue.</param>
+public readonly record struct DeliveryReceipt(uint Queue, Receipt Receipt)
+{
+    /// <summary>
+    /// Whether the message is from a stream. The engine does not track such a delivery, so only <see cref="Settlements"/> can
+    /// settle it; a transaction cannot.
+    /// </summary>
+    public bool IsOfStream => Cursor != 0;
+
+    /// <summary>The id of the <see cref="StreamCursor"/> that has made the delivery; 0 for none.</summary>
+    internal uint Cursor { get; init; }
 }

@@ -10,14 +10,14 @@ public sealed class Subscription
     /// <summary>The memory of a cursor with its tasks, in bytes.</summary>
     private const int CursorBytes = 2_048;
 
-    private readonly BrokerSession _session;
+    private readonly ConnectedSession _session;
     private readonly IConsumer _consumer;
     private readonly Settlements _settlements;
     private Target _target;
-    private int _cursorId;
+    private uint _cursorId;
     private Task? _stopping;
 
-    internal Subscription(BrokerSession session, IConsumer consumer, Settlements settlements)
+    internal Subscription(ConnectedSession session, IConsumer consumer, Settlements settlements)
     {
         (_session, _consumer, _settlements) = (session, consumer, settlements);
         _target = new Target(session, consumer);
@@ -52,11 +52,12 @@ public sealed class Subscription
             };
             try
             {
-                subscribed = (await _session.ExecuteForConsumerAsync(subscribe, $"{queue}", _target)).Reply.Subscribed;
+                subscribed =
+                    (await _session.ExecuteAsync(subscribe, _session.Usual($"{queue}"), consumer: _target)).Reply.Subscribed;
             }
             catch (ProblemException refused)
             {
-                _session.ReleaseId(_target.Id);
+                _session.Consumers.ReleaseId(_target.Id);
                 if (refused.Problem.Refusal != Refusal.ConsumerExists)
                 {
                     throw;
@@ -73,8 +74,8 @@ public sealed class Subscription
     }
 
     /// <summary>The receipt by which <see cref="Settlements"/> settles a delivery of this subscription.</summary>
-    public Receipt ReceiptOf(in Delivery delivery) =>
-        new(delivery.Position, delivery.IsOfStream ? _cursorId : delivery.Message.DeliveryCount);
+    public DeliveryReceipt ReceiptOf(in Delivery delivery) =>
+        new(delivery.Queue, ReceivedMessage.ReceiptOf(delivery)) { Cursor = _cursorId };
 
     /// <summary>Changes the prefetch. Does nothing if the queue was deleted.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
@@ -97,7 +98,7 @@ public sealed class Subscription
         }
         else
         {
-            _ = _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
+            _ = SubmitWithRetryAsync(new SetPrefetch(_target.Id, messages) { Mode = PrefetchMode.More });
         }
     }
 
@@ -107,7 +108,7 @@ public sealed class Subscription
     /// after all messages have returned, and gets them in order. Idempotent.
     /// </summary>
     public Task StopDeliveriesAsync() =>
-        _stopping ??= _target.Cursor?.StopAsync() ?? _session.ExecuteWithRetryAsync(new SetPrefetch(_target.Id, 0));
+        _stopping ??= _target.Cursor?.StopAsync() ?? SubmitWithRetryAsync(new SetPrefetch(_target.Id, 0));
 
     /// <summary>Ends the subscription. The client may still settle the messages that it holds.</summary>
     /// <exception cref="ProblemException">The cluster cannot execute the request now.</exception>
@@ -121,18 +122,21 @@ public sealed class Subscription
     /// <summary>Ends the subscription, and returns its unsettled messages to the queue. Retried in the background.</summary>
     public async Task EndAsync()
     {
-        await _session.ExecuteWithRetryAsync(new Cancel(_target.Id, ReturnHeld: true), _target);
+        await SubmitWithRetryAsync(new Cancel(_target.Id, ReturnHeld: true), _target);
         Release();
     }
 
     /// <summary>Frees the id of the subscription. Call this after <see cref="IConsumer.OnEnded"/>.</summary>
-    public void Release() => _session.ReleaseId(_target.Id);
+    public void Release() => _session.Consumers.ReleaseId(_target.Id);
+
+    private Task SubmitWithRetryAsync<T>(in T operation, Target? cancelled = null)
+        where T : IOperation => _session.SubmitWithRetryAsync(_session.Encode(operation), cancelled);
 
     private async Task StartCursorAsync(QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
     {
         try
         {
-            StreamCursor cursor = await _session.OpenCursorAsync(queue, subscribed, arguments, prefetch);
+            StreamCursor cursor = await _session.Streams.OpenCursorAsync(_session.Client, queue, subscribed, arguments, prefetch);
             _cursorId = _settlements.Register(cursor);
             StreamBytes = CursorBytes + arguments.MemoryBytes;
             _target.Begin(cursor);
@@ -150,7 +154,7 @@ public sealed class Subscription
     {
         try
         {
-            await _session.ExecuteForConsumerAsync(operation, "", target);
+            await _session.ExecuteAsync(operation, _session.Usual(""), consumer: target);
         }
         catch (ProblemException refused) when (refused.Problem.Refusal is Refusal.NoSuchConsumer or Refusal.NoSuchQueue)
         {
@@ -161,7 +165,7 @@ public sealed class Subscription
     /// <summary>
     /// Adapts an <see cref="IConsumer"/> to the replica's interface, so that a protocol needs no reference to the replica.
     /// </summary>
-    private sealed class Target(BrokerSession session, IConsumer consumer) : IDeliveryTarget
+    private sealed class Target(ConnectedSession session, IConsumer consumer) : IDeliveryTarget
     {
         private readonly Lock _gate = new();
 
@@ -169,7 +173,7 @@ public sealed class Subscription
         private bool _awaitsCursor;
         private bool _hasEnded;
 
-        public uint Id { get; } = session.ReserveId();
+        public uint Id { get; } = session.Consumers.ReserveId();
 
         public uint Session => session.Id;
 
@@ -240,7 +244,7 @@ public interface IConsumer
 
     /// <summary>Delivers a message. The consumer holds the message until it is settled or the session ends.</summary>
     /// <param name="payload">The encoded payload. A reference to it keeps the whole log entry in memory. If it is empty, the
-    /// consumer must load the payload from the disk with <see cref="BrokerSession.LoadPayloadsAsync"/>.</param>
+    /// consumer must load the payload from the disk with <see cref="ConsumerSession.LoadPayloadsAsync"/>.</param>
     void Deliver(in Delivery delivery, ReadOnlyMemory<byte> payload);
 
     /// <summary>Called when the queue was deleted, or when the session was lost and closed.</summary>

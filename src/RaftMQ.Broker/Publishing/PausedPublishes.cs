@@ -63,7 +63,7 @@ internal sealed class PausedPublishes : IDisposable
         uint epoch = _pause.Epoch;
         foreach ((Publish publish, _) in _messages.Take(maxMessages))
         {
-            if (list.Count > 0 && list.Bytes + publish.Content.EncodedBytes > Publisher.MaxListBytes)
+            if (!Publisher.HasSpace(list, publish.Content))
             {
                 break;
             }

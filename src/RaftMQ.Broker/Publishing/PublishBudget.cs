@@ -1,29 +1,24 @@
 namespace RaftMQ.Broker.Publishing;
 
 /// <summary>
-/// The memory that the publishers of all connections share: a window for messages in flight, and a buffer for paused messages.
-/// The buffer is separate from the memory of the connections. So paused publishers never take memory from the consumers, which
-/// must free space to end the pause. Thread-safe.
+/// The buffer for the paused messages of all connections. The buffer is separate from the memory of the connections. So paused
+/// publishers never take memory from the consumers, which must free space to end the pause. Thread-safe.
 /// </summary>
-/// <param name="maxMessages">The maximum number of messages in flight: submitted, and still without a result.</param>
-/// <param name="maxBytes">The maximum total size of the messages in flight, in bytes. A single message may be larger.</param>
 /// <param name="maxPausedBytes">The size of the buffer for paused messages, in bytes. While it is full, the node does not read
 /// from publishers. The virtual hosts share the buffer.</param>
-public sealed class PublishBudget(int maxMessages, long maxBytes, long maxPausedBytes)
+public sealed class PublishBudget(MessageBroker broker, long maxPausedBytes)
 {
     /// <summary>
-    /// The maximum size of all messages in flight, in bytes: the window plus its reserve. These messages were read before a pause
-    /// began, so the paused messages may exceed their limit by this amount.
+    /// The usual maximum size of all messages in flight, in bytes. These messages were read before a pause began, so the paused
+    /// messages may exceed their limit by this amount.
     /// </summary>
-    private readonly long _inFlightBytes = maxBytes * 3 / 2;
+    private readonly long _inFlightBytes = broker.Node.Window.MaxBytes * 3 / 4;
 
     private readonly Dictionary<uint, long> _pausedByHost = [];
     private long _pausedBytes;
 
     /// <summary>The memory of the messages that wait for space.</summary>
     public long PausedBytes => Volatile.Read(ref _pausedBytes);
-
-    internal PublishWindow Window { get; } = new(maxMessages, maxBytes);
 
     /// <summary>Whether a virtual host has paused messages, and has used up its share of the buffer.</summary>
     internal bool IsPauseBufferFull(uint virtualHost)

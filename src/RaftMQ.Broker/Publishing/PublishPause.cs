@@ -4,7 +4,7 @@ namespace RaftMQ.Broker.Publishing;
 /// The state that a connection's publishers share while the broker has no space for their messages (docs/decisions/0036): the
 /// pause buffer, the wait for space, and the notification of the client. Thread-safe.
 /// </summary>
-internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
+internal sealed class PublishPause(ConnectedSession session, PublishBudget budget)
 {
     /// <summary>How often a paused publisher checks for space.</summary>
     public static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
@@ -26,8 +26,6 @@ internal sealed class PublishPause(BrokerSession session, PublishBudget budget)
     private readonly Lock _gate = new();
     private long _bytes;
     private int _blocked;
-
-    public PublishWindow Window => budget.Window;
 
     /// <summary>
     /// The last known <see cref="VirtualHostInfo.Epoch"/>. The epoch of the virtual host is sent with each publish. A publish

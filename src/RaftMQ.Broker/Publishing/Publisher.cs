@@ -12,11 +12,11 @@ namespace RaftMQ.Broker.Publishing;
 public sealed class Publisher
 {
     /// <summary>The maximum size of a list, in bytes. A larger message is sent alone.</summary>
-    internal const int MaxListBytes = 32 * 1024;
+    private const int MaxListBytes = 32 * 1024;
 
     private const int MaxListMessages = 256;
 
-    private readonly BrokerSession _session;
+    private readonly ConnectedSession _session;
     private readonly PublishPause _pause;
     private readonly IPublishListener _listener;
     private readonly Lock _gate = new();
@@ -37,7 +37,7 @@ public sealed class Publisher
     private volatile int _added;
     private volatile int _reported;
 
-    internal Publisher(BrokerSession session, PublishPause pause, IPublishListener listener)
+    internal Publisher(ConnectedSession session, PublishPause pause, IPublishListener listener)
     {
         (_session, _pause, _listener) = (session, pause, listener);
         _ = RunAsync();
@@ -54,10 +54,12 @@ public sealed class Publisher
     /// </summary>
     internal static ObjectPool<RequestList> Lists { get; } = ObjectPool.Create<RequestList>();
 
+    private RequestClient Client => new(_session.VirtualHost.Id, _session.Connection.Id);
+
     /// <summary>Checks a message, and copies it into the list that <see cref="SendAsync"/> submits.</summary>
     /// <returns>A task that completes when there is space for more messages. The caller must keep the message's memory valid
     /// until then.</returns>
-    /// <inheritdoc cref="BrokerSession.CheckPublishAsync" path="/exception"/>
+    /// <inheritdoc cref="ConnectedSession.CheckPublishAsync" path="/exception"/>
     public ValueTask PublishAsync(in NewMessage message)
     {
         ValueTask check = _session.CheckPublishAsync(message);
@@ -66,7 +68,7 @@ public sealed class Publisher
         return check.IsCompletedSuccessfully && !_pause.IsBufferFull ? CollectAsync(message) : CollectLaterAsync(check, message);
     }
 
-    /// <summary>Submits the collected messages as soon as the publish window has space for them.</summary>
+    /// <summary>Submits the collected messages as soon as the node's window has space for them.</summary>
     public ValueTask SendAsync()
     {
         if (_collected is not { Count: > 0 } collected)
@@ -74,7 +76,7 @@ public sealed class Publisher
             return ValueTask.CompletedTask;
         }
 
-        QueueRequest list = _session.AsSender(QueueRequest.Of(collected) with { Chain = _chain });
+        QueueRequest list = QueueRequest.Of(collected) with { Client = Client, Chain = _chain };
         _collected = null;
         Lists.Return(collected);
         return SubmitAsync(list);
@@ -126,6 +128,10 @@ public sealed class Publisher
     /// <summary>Signals that no more messages follow. The background loop ends after the last result.</summary>
     public void Complete() => _pending.Writer.TryComplete();
 
+    /// <summary>Whether a message may join a list. An empty list takes a message of any size.</summary>
+    internal static bool HasSpace(RequestList list, in MessageContent message) =>
+        list.Count == 0 || (list.Count < MaxListMessages && list.Bytes + message.EncodedBytes <= MaxListBytes);
+
     private async ValueTask CollectLaterAsync(ValueTask check, NewMessage message)
     {
         await check;
@@ -145,8 +151,7 @@ public sealed class Publisher
         }
 
         _added++;
-        bool isFull = _collected is not null
-            && (_collected.Count == MaxListMessages || _collected.Bytes + message.Content.EncodedBytes > MaxListBytes);
+        bool isFull = _collected is not null && !HasSpace(_collected, message.Content);
         ValueTask sent = isFull ? SendAsync() : ValueTask.CompletedTask;
         (_collected ??= Lists.Get()).Add(message.ToOperation(), _chain.Epoch);
         return sent;
@@ -163,12 +168,12 @@ public sealed class Publisher
             return;
         }
 
-        await _pause.Window.EnterAsync(list.Client, list.ListCount, list.Encoded.Length);
+        await _session.Node.Window.EnterAsync(list);
         _pending.Writer.TryWrite(Submit(list));
     }
 
     private PendingList Submit(in QueueRequest list) =>
-        new(list, _session.Node.SubmitAsync(list, null, CancellationToken.None), IsSubmitted: true);
+        new(list, _session.SubmitAsync(list, CancellationToken.None), IsSubmitted: true);
 
     /// <summary>
     /// Completes when the listener has the results of all messages. The caller must call <see cref="SendAsync"/> first, because a
@@ -242,8 +247,8 @@ public sealed class Publisher
                 break;
             }
 
-            QueueRequest list = _session.AsSender(paused.First(maxMessages));
-            await _pause.Window.EnterAsync(list.Client, list.ListCount, list.Encoded.Length);
+            QueueRequest list = paused.First(maxMessages) with { Client = Client };
+            await _session.Node.Window.EnterAsync(list);
             OperationResult result = await ResultOfAsync(Submit(list));
             int done = Report(list, result, isRetry: true, out shortage);
             _listener.Flush();
@@ -256,8 +261,14 @@ public sealed class Publisher
             // no space.
             mustWait = done < list.ListCount;
             maxMessages = Math.Clamp(2 * (mustWait ? done : maxMessages), 1, MaxListMessages);
-            bool wasInVain = done == 0 && result.Outcome == RequestOutcome.Replied;
-            backoffMs = !wasInVain ? 0 : shortage is null ? backoffMs : PublishPause.NextBackoffMs(backoffMs);
+            if (done > 0 || result.Outcome != RequestOutcome.Replied)
+            {
+                backoffMs = 0;
+            }
+            else if (shortage is not null)
+            {
+                backoffMs = PublishPause.NextBackoffMs(backoffMs);
+            }
         }
 
         _isCatchingUp = false;
@@ -320,7 +331,7 @@ public sealed class Publisher
         }
         finally
         {
-            _pause.Window.Leave(list.Request.Client, list.Request.ListCount, list.Request.Encoded.Length);
+            _session.Node.Window.Leave(list.Request);
         }
     }
 
@@ -387,7 +398,7 @@ public sealed class Publisher
             string exchange = Encoding.UTF8.GetString(message.Exchange.Span);
             var result = new OperationResult(outcome, null) { Reply = reply };
             Problem problem = Outcomes.ProblemOfExchange(result, exchange, _session.Node.Status)!;
-            _listener.OnRefused(message, problem with { Refusal = reply.Refusal });
+            _listener.OnRefused(message, problem);
         }
     }
 
@@ -412,7 +423,7 @@ public interface IPublishListener
     void OnUnroutable(in MessageContent message);
 
     /// <summary>
-    /// Called when the next message was refused, or its outcome is unknown. After <see cref="Refusal.QueueFull"/>, other queues
+    /// Called when the next message was refused, or its outcome is unknown. After <see cref="Reason.QueueFull"/>, other queues
     /// may have stored the message.
     /// </summary>
     void OnRefused(in MessageContent message, Problem problem);

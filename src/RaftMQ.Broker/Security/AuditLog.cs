@@ -50,16 +50,6 @@ public sealed partial class AuditLog
     /// <summary>Warns that a user was given a short password.</summary>
     public void RecordShortPassword(string user) => LogShortPassword(_logger, OneLine(user), UserRules.MinPasswordLength);
 
-    /// <summary>Records a change of <see cref="FirstAccounts"/>.</summary>
-    /// <param name="source">The file or the variable that asks for the change.</param>
-    internal void RecordFirstAccount(string source, IOperation operation, in RequestResult result)
-    {
-        AuditedChange change = operation.ChangeOf(result);
-        (string action, string target) = (change.Action ?? KebabCase(operation.Kind), OneLine(change.Target));
-        string host = change.VirtualHost is { } id ? NameOf(id) : "";
-        LogChange(_logger, CertificateLogin.NodeName, IPAddress.Loopback, source, action, target, host, "done");
-    }
-
     /// <summary>Records an operation that has changed something, or whose outcome is unknown.</summary>
     internal void Record(Caller caller, IOperation operation, in OperationResult result)
     {
@@ -84,7 +74,7 @@ public sealed partial class AuditLog
 
     private void Write(Caller caller, string action, string target, string virtualHost, string outcome)
     {
-        string login = caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method);
+        string login = caller.Login.Source ?? (caller.Login.TokenId is { } id ? $"token {id}" : KebabCase(caller.Login.Method));
         target = OneLine(target);
         LogChange(_logger, caller.Login.User, caller.Address, login, action, target, virtualHost, outcome);
     }

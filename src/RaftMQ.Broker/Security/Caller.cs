@@ -50,8 +50,9 @@ public sealed class Caller
     public Caller ForConnection() =>
         Login.Method == LoginMethod.Password ? new Caller(_access, Login with { PasswordVersion = null }, Address) : this;
 
-    /// <summary>Adds the name of the user to a request, so that the log says who sent it.</summary>
-    internal QueueRequest AsSender(in QueueRequest request) => request with { User = Login.User };
+    /// <summary>A copy of this caller that may do everything, whatever happens to its user.</summary>
+    internal Caller WithAdminRights() =>
+        new(_access, Login with { KeepsAdminRights = true, ExpiresAt = DateTimeOffset.MaxValue }, Address);
 
     /// <summary>
     /// Whether the client may publish with this <c>user_id</c>. Every user may use its own name. A user with the tag
@@ -108,22 +109,6 @@ public sealed class Caller
     /// <exception cref="ProblemException">Access is denied.</exception>
     internal ValueTask RequireAsync(in QueueRequest request, CancellationToken cancellation) =>
         MayDoEverything ? ValueTask.CompletedTask : RequireAsync(Request.Decode(request.Encoded), cancellation);
-
-    /// <summary>Checks the permissions of a request with one operation, executes the request, and audits a change.</summary>
-    /// <exception cref="ProblemException">Access is denied.</exception>
-    /// <param name="consumer">The consumer that the request subscribes or cancels, or null.</param>
-    internal async ValueTask<OperationResult> SubmitAsync(
-        QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
-    {
-        await RequireAsync(request, cancellation);
-        OperationResult result = await _access.Node.SubmitAsync(AsSender(request), consumer, cancellation);
-        if (OperationTraits.Of(request.Kind).IsAudited)
-        {
-            _access.Audit.Record(this, Request.Decode(request.Encoded), result);
-        }
-
-        return result;
-    }
 
     /// <summary>
     /// Whether an operation is permitted whatever the types of its exchanges are. Only such a result may be cached, because an

@@ -32,7 +32,7 @@ public sealed record FirstUser(string Name, string Password, string Source)
 /// administrator of <c>admin.hash</c>. The replicated state alone says which step comes next. So several nodes may run the steps
 /// at once, and any node completes the steps of a node that was killed.
 /// </summary>
-internal sealed class FirstAccounts(IQueueService queues, AccessOptions options, Passwords passwords, AuditLog audit)
+internal sealed class FirstAccounts(MessageBroker broker, AccessOptions options)
 {
     /// <summary>The first user's password hash. It is kept because hashing is slow and the steps may be repeated.</summary>
     private Task<string>? _hash;
@@ -85,7 +85,7 @@ internal sealed class FirstAccounts(IQueueService queues, AccessOptions options,
         {
             Role = user.Tags.Split(',').Max(UserRules.RoleOfTag),
             Tags = user.Tags,
-            PasswordHash = await (_hash ??= passwords.HashAsync(user.Password, CancellationToken.None)),
+            PasswordHash = await (_hash ??= broker.Passwords.HashAsync(user.Password, CancellationToken.None)),
         };
         await SubmitAsync(set, user.Source, cancellation);
         await SubmitAsync(new SetPermission(user.PermissionIn(host)), user.Source, cancellation);
@@ -94,7 +94,8 @@ internal sealed class FirstAccounts(IQueueService queues, AccessOptions options,
     private async Task<Declared> SubmitAsync<T>(T operation, string source, CancellationToken cancellation)
         where T : IOperation
     {
-        OperationResult result = await queues.SubmitAsync(QueueRequest.Of(operation), cancellation);
+        BrokerSession session = broker.OwnSession(source, cancellation);
+        OperationResult result = await session.SubmitAsync(session.Encode(operation), cancellation);
         cancellation.ThrowIfCancellationRequested();
 
         // These two refusals mean that another node was faster.
@@ -106,14 +107,9 @@ internal sealed class FirstAccounts(IQueueService queues, AccessOptions options,
         if (result is not { Outcome: RequestOutcome.Replied, Reply.Refusal: Refusal.None })
         {
             // The client's own request has not begun, so do not report an unknown outcome.
-            Problem problem = result.Outcome == RequestOutcome.OutcomeUnknown ? Outcomes.NoLeader(queues.Status)
-                : Outcomes.ProblemOf(result, "", queues.Status)!;
+            Problem problem = result.Outcome == RequestOutcome.OutcomeUnknown ? Outcomes.NoLeader(broker.Node.Status)
+                : Outcomes.ProblemOf(result, "", broker.Node.Status)!;
             throw new ProblemException(problem with { IsOfAccessCheck = true });
-        }
-
-        if (result.Reply.Declared.IsNew)
-        {
-            audit.RecordFirstAccount(source, operation, result.Reply);
         }
 
         return result.Reply.Declared;

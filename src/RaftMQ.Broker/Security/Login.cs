@@ -15,7 +15,10 @@ public sealed record Login(string User, LoginMethod Method)
     /// <summary>The <see cref="User.PasswordVersion"/> that the login depends on, if any.</summary>
     internal long? PasswordVersion { get; init; }
 
-    /// <summary>See <see cref="BrokerSession.KeepAdminRightsAsync"/>.</summary>
+    /// <summary>The file or variable that makes the node act. The audit log shows it instead of the method.</summary>
+    internal string? Source { get; init; }
+
+    /// <summary>See <see cref="Caller.WithAdminRights"/>.</summary>
     internal bool KeepsAdminRights { get; init; }
 
     /// <summary>Whether the rights of the login do not come from a stored user. Such a login may do everything.</summary>

@@ -54,8 +54,8 @@ internal sealed class LoginTokens(MessageBroker access)
     private async Task<Problem?> SubmitAsync<T>(Caller caller, T operation, CancellationToken cancellation)
         where T : IOperation
     {
-        OperationResult result = await access.Node.SubmitAsync(caller.AsSender(QueueRequest.Of(operation)), cancellation);
-        access.Audit.Record(caller, operation, result);
+        BrokerSession session = access.OwnSession(caller, cancellation);
+        OperationResult result = await session.SubmitAsync(session.Encode(operation), cancellation);
         cancellation.ThrowIfCancellationRequested();
         Problem? problem = Outcomes.ProblemOf(result, caller.Login.User, access.Node.Status);
         return problem is null || result.Outcome == RequestOutcome.Replied ? problem : throw new ProblemException(problem);

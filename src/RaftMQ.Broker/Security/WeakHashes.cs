@@ -32,8 +32,8 @@ internal sealed class WeakHashes(MessageBroker broker)
                 PasswordHash = await broker.Passwords.ReplaceAsync(weak),
                 PasswordVersion = user.PasswordVersion,
             };
-            OperationResult result = await broker.Node.SubmitAsync(caller.AsSender(QueueRequest.Of(set)), CancellationToken.None);
-            broker.Audit.Record(caller, set, result);
+            BrokerSession session = broker.OwnSession(caller, CancellationToken.None);
+            await session.SubmitAsync(session.Encode(set), CancellationToken.None);
 
             // The status of the node may still show the weak hash. Without this read, the next login would replace it again.
             if ((await broker.Accounts.ReadAsync(CancellationToken.None)).FindUser(user.Name)?.PasswordHash == user.PasswordHash)

@@ -1,61 +1,152 @@
 namespace RaftMQ.Broker;
 
 /// <summary>
-/// Everything that a logged-in client can do. A protocol reaches the node only through the session, so no protocol can forget a
-/// check. Each method checks the permission and writes the audit log. It also retries, or submits several steps, if the work
-/// needs that.
+/// Everything that a logged-in client can do, grouped by feature: <see cref="Queues"/>, <see cref="Messages"/>, and so on. A
+/// protocol reaches the node only through a session. This class has the steps that all features share; the most important one is
+/// <see cref="SubmitAsync"/>.
 /// </summary>
 /// <remarks>
 /// All reads are linearizable. A method throws <see cref="ProblemException"/> if its request is refused or has an unknown
 /// outcome. A parameter <c>key</c> is the client's idempotency key: at most 255 characters of ASCII, or null for none.
-/// This file has the common steps; each other file of this folder has the methods of one feature.
 /// </remarks>
-public sealed partial class BrokerSession
+public class BrokerSession
 {
-    private readonly MessageBroker _broker;
-    private readonly IClientConnection _connection;
+    /// <summary>The pause before a request is repeated that the node could not execute.</summary>
+    internal static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     internal BrokerSession(MessageBroker broker, Caller caller, IClientConnection connection) =>
-        (_broker, Caller, _connection) = (broker, caller, connection);
-
-    /// <summary>Turns a refusal into a problem whose text suits the operation. Returns null if there is no refusal.</summary>
-    private delegate Problem? Explain(in OperationResult result);
+        (Broker, Caller, Connection) = (broker, caller, connection);
 
     /// <summary>The client's user and its current rights.</summary>
-    public Caller Caller { get; private set; }
+    public Caller Caller { get; private protected set; }
 
     /// <summary>
     /// The client's virtual host. The client's requests count against its share of the node's limits, unless a request names
     /// another virtual host.
     /// </summary>
-    public VirtualHostInfo VirtualHost { get; private set; } = new(0, Utf8Text.Of("/"));
+    public VirtualHostInfo VirtualHost { get; private protected set; } = new(0, Utf8Text.Of("/"));
 
     /// <summary>
     /// The log index at which the latest request was applied or read the state, even if it was refused; 0 if the request did not
     /// get that far.
     /// </summary>
-    public ulong LastIndex { get; private set; }
+    public ulong LastIndex { get; internal set; }
 
     /// <summary>The limits of the cluster, as this node knows them. Never waits.</summary>
-    public EngineLimits Limits => _broker.Limits;
+    public EngineLimits Limits => Broker.Limits;
 
     /// <summary>The dates of log times, as this node knows them. Never waits.</summary>
     public LogCalendar Calendar => Node.Status.Calendar;
 
-    /// <summary>The id under which the cluster knows a client that stays connected; 0 for all other clients.</summary>
-    public uint Id { get; private set; }
+    public QueueSession Queues => field ??= new(this);
 
-    public ClusterSession Cluster => new(this);
+    public ExchangeSession Exchanges => field ??= new(this);
 
-    internal MessageBroker Broker => _broker;
+    public MessageSession Messages => field ??= new(this);
 
-    internal IClientConnection Connection => _connection;
+    public BrowsingSession Browsing => field ??= new(this);
 
-    internal IQueueService Node => _broker.Node;
+    public StreamSession Streams => field ??= new(this);
 
-    internal TimeProvider Clock => _broker.Clock;
+    public PolicySession Policies => field ??= new(this);
 
-    internal CancellationToken Aborted => _connection.Aborted;
+    public VirtualHostSession VirtualHosts => field ??= new(this);
+
+    public UserSession Users => field ??= new(this);
+
+    public ClusterSession Cluster => field ??= new(this);
+
+    internal MessageBroker Broker { get; }
+
+    internal IClientConnection Connection { get; }
+
+    /// <summary>The id that lets a request use the session's exclusive queues; 0 for a session that cannot own queues.</summary>
+    internal virtual uint OwnerId => 0;
+
+    /// <summary>Identifies the user in requests. The session's consumers count against that user's share of the limits.</summary>
+    internal ulong UserTag => User.TagOf(Caller.Login.User);
+
+    internal IQueueService Node => Broker.Node;
+
+    internal TimeProvider Clock => Broker.Clock;
+
+    internal CancellationToken Aborted => Connection.Aborted;
+
+    /// <summary>Sets <see cref="VirtualHost"/>. This method checks no permission; each later request does.</summary>
+    public async Task UseVirtualHostAsync(string name)
+    {
+        VirtualHost = await VirtualHosts.GetAsync(name);
+        LastIndex = 0;
+    }
+
+    /// <summary>Opens a virtual host for a client that stays connected. The new session replaces this session.</summary>
+    /// <exception cref="ProblemException">The virtual host is missing, or the user has no permission in it.</exception>
+    public async Task<ConnectedSession> OpenAsync(IConnectedClient client, Utf8Text virtualHost, PublishBudget budget)
+    {
+        Caller caller = Caller.ForConnection();
+        VirtualHostInfo host = await ReadAsync(state => state.FindVirtualHost(virtualHost)) is { IsDeleted: false } found ? found
+            : throw new ProblemException(Outcomes.NoSuchVirtualHost($"{virtualHost}"));
+        await caller.RequireVirtualHostAsync(host.Id, Aborted);
+        return new ConnectedSession(Broker, caller, client, host, budget);
+    }
+
+    /// <summary>
+    /// Requires the role admin, and lets the session do everything from now on, whatever happens to its user. This is for one
+    /// request that takes many steps: an import may change the password, the tags or the permissions of the importing user.
+    /// </summary>
+    public async Task KeepAdminRightsAsync()
+    {
+        await Caller.RequireAsync(UserRole.Admin, Aborted);
+        Caller = Caller.WithAdminRights();
+    }
+
+    /// <summary>Whether a request was perhaps not executed, and this node can still execute it.</summary>
+    internal static bool MustRetry(in OperationResult result) =>
+        result.Outcome is not (RequestOutcome.Replied or RequestOutcome.Stopping);
+
+    /// <summary>
+    /// The only way from the broker to the log; a test of the repository checks that. Checks the permission, submits the request,
+    /// and audits a change. The requests of a connection take effect in the order of the calls.
+    /// </summary>
+    /// <param name="consumer">The consumer that the request subscribes or cancels, if any.</param>
+    /// <exception cref="ProblemException">Access is denied.</exception>
+    internal ValueTask<OperationResult> SubmitAsync(
+        in QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null)
+    {
+        QueueRequest sent = request with { User = Caller.Login.User };
+        return WasCheckedBefore(sent) ? Node.SubmitAsync(sent, consumer, cancellation)
+            : CheckAndSubmitAsync(this, sent, consumer, cancellation);
+
+        // Static, so that publishes and settlements allocate no closure.
+        static async ValueTask<OperationResult> CheckAndSubmitAsync(
+            BrokerSession session, QueueRequest request, IDeliveryTarget? consumer, CancellationToken cancellation)
+        {
+            await session.Caller.RequireAsync(request, cancellation);
+            OperationResult result = await session.Node.SubmitAsync(request, consumer, cancellation);
+            if (OperationTraits.Of(request.Kind).IsAudited)
+            {
+                session.Broker.Audit.Record(session.Caller, Request.Decode(request.Encoded), result);
+            }
+
+            return result;
+        }
+    }
+
+    /// <summary>
+    /// Submits an idempotent request about the session's own messages or consumers, and repeats it until it is applied. Otherwise
+    /// a client that has disconnected would keep its messages.
+    /// </summary>
+    /// <param name="cancelled">The consumer that the request cancels, if any.</param>
+    /// <param name="untilMs">When to give up, on the clock of <see cref="Clocks.NowMs"/>.</param>
+    /// <returns>A task that completes after the first attempt.</returns>
+    internal async Task SubmitWithRetryAsync(
+        QueueRequest request, IDeliveryTarget? cancelled = null, long untilMs = long.MaxValue)
+    {
+        if (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)))
+        {
+            _ = RetryAsync(request, cancelled, untilMs);
+        }
+    }
 
     /// <summary>
     /// Executes an operation. <paramref name="name"/> appears in the text of a refusal. It is usually the queue's name, and may
@@ -64,21 +155,15 @@ public sealed partial class BrokerSession
     internal ValueTask<OperationResult> ExecuteAsync<T>(T operation, string name, string? key = null)
         where T : IOperation => ExecuteAsync(operation, Usual(name), key);
 
-    private async ValueTask<OperationResult> ExecuteAsync<T>(
+    internal async ValueTask<OperationResult> ExecuteAsync<T>(
         T operation, Explain explain, string? key = null, IDeliveryTarget? consumer = null)
-        where T : IOperation => Accept(
-            await SubmitAsync(AllowSmallDeclaration(operation, Encode(operation, StoredKeyOf(key))), Aborted, consumer), explain);
-
-    /// <summary>Checks the permission, submits the request, and audits a change.</summary>
-    private async ValueTask<OperationResult> SubmitAsync(
-        QueueRequest request, CancellationToken cancellation, IDeliveryTarget? consumer = null) =>
-        await Caller.SubmitAsync(FromConnection(request), consumer, cancellation);
+        where T : IOperation => Accept(await SubmitAsync(Encode(operation, StoredKeyOf(key)), Aborted, consumer), explain);
 
     /// <summary>Returns the result if the request was executed. Otherwise throws a <see cref="ProblemException"/>.</summary>
-    private OperationResult Accept(in OperationResult result, Explain explain) =>
+    internal OperationResult Accept(in OperationResult result, Explain explain) =>
         ProblemOf(result, explain) is { } problem ? throw new ProblemException(problem) : result;
 
-    private Problem? ProblemOf(in OperationResult result, Explain explain)
+    internal Problem? ProblemOf(in OperationResult result, Explain explain)
     {
         LastIndex = result.Index;
         if (result.Outcome == RequestOutcome.Cancelled)
@@ -100,9 +185,9 @@ public sealed partial class BrokerSession
         };
     }
 
-    private Explain Usual(string name) => (in result) => Outcomes.ProblemOf(result, name, Node.Status);
+    internal Explain Usual(string name) => (in result) => Outcomes.ProblemOf(result, name, Node.Status);
 
-    private Explain OfExchange(Utf8Text name) => (in result) => Outcomes.ProblemOfExchange(result, $"{name}", Node.Status);
+    internal Explain OfExchange(Utf8Text name) => (in result) => Outcomes.ProblemOfExchange(result, $"{name}", Node.Status);
 
     /// <summary>Reads a small part of the state, in a time that does not grow with the state.</summary>
     internal async ValueTask<TValue> ReadAsync<TValue>(Func<QueueEngine, TValue> read) =>
@@ -113,7 +198,7 @@ public sealed partial class BrokerSession
     internal Task<TValue> ScanAsync<TValue>(Func<QueueEngine, TValue> scan, bool isLarge = true) =>
         ScanAsync(scan, isLarge, timed => Node.ReadLocalAsync(timed, Aborted));
 
-    private async Task<TValue> ScanAsync<TFound, TValue>(
+    internal async Task<TValue> ScanAsync<TFound, TValue>(
         Func<QueueEngine, TFound> scan, bool isLarge, Func<Func<QueueEngine, TFound>, ValueTask<ReadResult<TValue>>> readLocal)
     {
         // After this linearizable read, the local state is new enough, and the scan can read locally. So a scan never waits for a
@@ -122,10 +207,10 @@ public sealed partial class BrokerSession
         ValueOf(current);
         if (isLarge)
         {
-            await _connection.ReserveResponseAsync();
+            await Connection.ReserveResponseAsync();
         }
 
-        ReadResult<TValue> result = await _broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, Aborted);
+        ReadResult<TValue> result = await Broker.Scans.RunAsync(Caller.Login.User, scan, readLocal, Aborted);
 
         // The local state can go back in time: a node that repairs itself restarts with an older state.
         bool isStale = result.Outcome == RequestOutcome.Replied && result.Index < current.Index;
@@ -133,14 +218,14 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Reads messages from this node's state. Returns null if the node is busy, so that a retry may help.</summary>
-    private async ValueTask<IReadOnlyList<ReceivedMessage>?> TryReadMessagesAsync(
+    internal async ValueTask<IReadOnlyList<ReceivedMessage>?> TryReadMessagesAsync(
         Func<QueueEngine, Delivery[]> find, CancellationToken cancellation)
     {
         ReadResult<IReadOnlyList<ReceivedMessage>> read = await Node.ReadMessagesAsync(find, isLocal: true, cancellation);
         return read.Outcome == RequestOutcome.ReadFailed ? throw new ProblemException(new Problem(Reason.Internal)) : read.Value;
     }
 
-    private TValue ValueOf<TValue>(in ReadResult<TValue> result)
+    internal TValue ValueOf<TValue>(in ReadResult<TValue> result)
     {
         LastIndex = result.Index;
         if (result.Outcome != RequestOutcome.Replied)
@@ -170,26 +255,48 @@ public sealed partial class BrokerSession
         return Array.FindAll(found, item => visible.Contains(virtualHostOf(item)));
     }
 
-    private QueueRequest FromConnection(in QueueRequest request) => request with
-    {
-        Client = new RequestClient(
-            request.Client.VirtualHost is not 0 and var named ? named : VirtualHost.Id, _connection.Id),
-    };
+    /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
+    internal long NowMsOf(QueueEngine state) => Node.Status.LogTimeMs ?? state.LastTimeMs;
 
-    private byte[] StoredKeyOf(string? key) => key is null ? [] : Caller.KeyOf(System.Text.Encoding.ASCII.GetBytes(key));
+    internal byte[] StoredKeyOf(string? key) => key is null ? [] : Caller.KeyOf(Encoding.ASCII.GetBytes(key));
 
-    /// <summary>Encodes an operation. Encoding also checks the limits of all fields.</summary>
-    private static QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
+    /// <summary>Encodes an operation as a request of this connection. Encoding also checks the limits of all fields.</summary>
+    internal virtual QueueRequest Encode<T>(in T operation, byte[]? storedKey = null)
         where T : IOperation
     {
         try
         {
-            return QueueRequest.Of(operation, storedKey);
+            var client = new RequestClient(operation.ChargedVirtualHost is not 0 and var id ? id : VirtualHost.Id, Connection.Id);
+            return QueueRequest.Of(operation, storedKey) with { Client = client };
         }
         catch (ArgumentException)
         {
-            throw new ProblemException(Problem.Of(
-                Reason.BadValue, "a field is outside its limits", "names, routing keys and patterns have at most 255 bytes"));
+            throw new ProblemException(Outcomes.FieldOutsideLimits);
         }
     }
+
+    /// <summary>The messages have a lease. With a key, an accepted message stays as long as the key, for a retry.</summary>
+    internal virtual Receive ToReceive(QueueName queue, in ReceiveOptions options, bool hasKey) => options.AutoAccept
+        ? new Receive(queue, options.MaxMessages, hasKey ? 0 : MessageSession.OwnLeaseMs) { RemoveAtDeadline = true }
+        : new Receive(queue, options.MaxMessages, options.LeaseMs);
+
+    /// <summary>
+    /// Whether an earlier check covers a request. Each publish is checked before it enters a list, so that a refusal comes before
+    /// a later message is stored. The other kinds concern only what the client has received. They must pass even after its login
+    /// has ended.
+    /// </summary>
+    private protected virtual bool WasCheckedBefore(in QueueRequest request) => request.ListCount > 0
+        || request.Kind is OperationKind.Settle or OperationKind.SetPrefetch or OperationKind.Cancel or OperationKind.EndSession;
+
+    private async Task RetryAsync(QueueRequest request, IDeliveryTarget? cancelled, long untilMs)
+    {
+        do
+        {
+            await Task.Delay(RetryInterval, Clock);
+        }
+        while (MustRetry(await SubmitAsync(request, CancellationToken.None, cancelled)) && Clock.NowMs() < untilMs);
+    }
 }
+
+/// <summary>Turns a refusal into a problem whose text suits the operation. Returns null if there is no refusal.</summary>
+internal delegate Problem? Explain(in OperationResult result);

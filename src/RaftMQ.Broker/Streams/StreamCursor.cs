@@ -7,7 +7,8 @@ namespace RaftMQ.Broker.Streams;
 /// <param name="stream">The id of the queue.</param>
 /// <param name="start">The offset of the first message to deliver.</param>
 /// <param name="stored">The operation that has stored the offset of a named reader; null for other readers.</param>
-internal sealed class StreamCursor(BrokerSession session, uint stream, long start, Prefetch prefetch, StoreOffset? stored)
+internal sealed class StreamCursor(
+    BrokerSession session, IConnectedClient client, uint stream, long start, Prefetch prefetch, StoreOffset? stored)
 {
     private const int MaxMessagesPerRead = 1_024;
     private static readonly TimeSpan _storeInterval = TimeSpan.FromSeconds(1);
@@ -52,7 +53,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
         }
         catch (Exception error)
         {
-            session.Client.Fail(error);
+            client.Fail(error);
         }
         finally
         {
@@ -128,7 +129,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     /// <summary>A retry stores the current offset. Repeating this request could overwrite a newer offset.</summary>
     private async Task SubmitAsync(StoreOffset store)
     {
-        if (!await session.TryExecuteAsync(store))
+        if (BrokerSession.MustRetry(await session.SubmitAsync(session.Encode(store), CancellationToken.None)))
         {
             Change(() => _storedOffset = null);
         }
@@ -137,11 +138,11 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
     private async Task ReadAsync(IConsumer consumer, StreamArguments arguments, CancellationToken stopped)
     {
         long scanned = 0;
-        while (await WaitForSpaceAsync() is > 0 and var space && !session.Client.IsDisconnected)
+        while (await WaitForSpaceAsync() is > 0 and var space && !client.IsDisconnected)
         {
             // A filter may skip most messages, so look twice as far as the last deliveries needed.
             int count = (int)Math.Min(Math.Max(space, arguments.HasFilter ? 2 * scanned : 0), MaxMessagesPerRead);
-            if (await session.ReadPageAsync(stream, _offset, count, arguments, stopped) is not { } page)
+            if (await session.Streams.ReadPageAsync(stream, _offset, count, arguments, stopped) is not { } page)
             {
                 return;
             }
@@ -150,7 +151,7 @@ internal sealed class StreamCursor(BrokerSession session, uint stream, long star
             scanned = _offset - page.From;
             if (_offset >= page.End)
             {
-                await session.WaitForAppendAsync(stream, page.End, stopped);
+                await session.Streams.WaitForAppendAsync(stream, page.End, stopped);
             }
         }
     }

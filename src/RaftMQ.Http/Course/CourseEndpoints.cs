@@ -49,13 +49,13 @@ internal static class CourseEndpoints
         HttpContext context, HttpService service, BrokerSession session, IdempotencyKey key)
     {
         (QueueName topic, _) = await ReadAsync(context.Request, service, hasMessage: false);
-        await session.CreateTopicAsync(topic, key.Text);
+        await session.Queues.CreateTopicAsync(topic, key.Text);
         CourseResponse.Done(context.Response, StatusCodes.Status201Created);
     }
 
     /// <summary>List the topics in order of creation.</summary>
     internal static async Task ListTopicsAsync(HttpContext context, BrokerSession session) =>
-        await CourseResponse.TopicsAsync(context, await session.ListQueueNamesAsync(0));
+        await CourseResponse.TopicsAsync(context, await session.Queues.ListNamesAsync(0));
 
     /// <summary>Publish a message.</summary>
     internal static async Task PutMessageAsync(
@@ -63,7 +63,7 @@ internal static class CourseEndpoints
     {
         (QueueName topic, byte[] payload) = await ReadAsync(context.Request, service, hasMessage: true);
         var message = new NewMessage(MessageContent.For(topic, payload)) { MustRoute = true, IsStrict = true };
-        if (await session.PublishAsync([message], key.Text) is [{ Problem: { } problem }])
+        if (await session.Messages.PublishAsync([message], key.Text) is [{ Problem: { } problem }])
         {
             throw new ProblemException(problem);
         }
@@ -77,9 +77,9 @@ internal static class CourseEndpoints
     internal static Task PopMessageAsync(HttpContext context, BrokerSession session, string topic, IdempotencyKey key)
     {
         OtherSites.RequireKnownSender(context.Request.Headers);
-        return session.ReceiveAsync(
-            QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1, LeaseMs: null),
-            messages => messages is [var message] ? CourseResponse.MessageAsync(context, message.Content.Body)
+        return session.Messages.ReceiveAsync(
+            QueueName.Of(RoutePaths.NewName(topic)), new ReceiveOptions(MaxMessages: 1) { AutoAccept = true },
+            received => received.Messages is [var message] ? CourseResponse.MessageAsync(context, message.Content.Body)
                 : CourseResponse.EmptyAsync(context),
             key.Text);
     }

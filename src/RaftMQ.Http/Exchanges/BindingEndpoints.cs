@@ -22,7 +22,7 @@ internal static class BindingEndpoints
         BrokerSession session, string? search, [Range(0, int.MaxValue)] int offset = 0, [Range(1, 1_000)] int limit = 100)
     {
         ReadOnlyMemory<byte> part = Utf8Text.Of(search ?? "").Bytes;
-        BindingInfo[] found = await session.ListBindingsAsync(
+        BindingInfo[] found = await session.Exchanges.ListBindingsAsync(
             session.VirtualHost.Id,
             binding => HasPart(binding.Exchange) || HasPart(binding.Target) || HasPart(binding.RoutingKey));
         BindingInfo[] page = [.. found.OrderBy(binding => binding.Id).Skip(offset).Take(limit)];
@@ -35,9 +35,9 @@ internal static class BindingEndpoints
     internal static async Task<Ok<BindingListResponse>> ListBindingsOfQueueAsync(BrokerSession session, string queue)
     {
         QueueName name = session.QueueNamed(queue);
-        BindingInfo[] found = await session.ListBindingsAsync(
+        BindingInfo[] found = await session.Exchanges.ListBindingsAsync(
             name.VirtualHost, binding => !binding.ToExchange && binding.Target == new Utf8Text(name.Utf8));
-        return found.Length == 0 && await session.FindQueueAsync(name) is null
+        return found.Length == 0 && await session.Queues.FindAsync(name) is null
             ? throw new ProblemException(Outcomes.NoSuchQueue(queue))
             : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
     }
@@ -46,8 +46,8 @@ internal static class BindingEndpoints
     internal static async Task<Ok<BindingListResponse>> ListBindingsOfExchangeAsync(BrokerSession session, string exchange)
     {
         (uint host, Utf8Text name) = (session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
-        BindingInfo[] found = await session.ListBindingsAsync(host, binding => binding.Exchange == name);
-        return found.Length == 0 && await session.FindExchangeAsync(host, name) is null
+        BindingInfo[] found = await session.Exchanges.ListBindingsAsync(host, binding => binding.Exchange == name);
+        return found.Length == 0 && await session.Exchanges.FindAsync(host, name) is null
             ? throw new ProblemException(Outcomes.NoSuchExchange(exchange))
             : TypedResults.Ok(new BindingListResponse(found.Select(ResponseOf)));
     }
@@ -59,7 +59,7 @@ internal static class BindingEndpoints
         BrokerSession session, string exchange, JsonBody<CreateBindingRequest> body, IdempotencyKey key)
     {
         Binding binding = BindingOf(session.VirtualHost.Id, RoutePaths.ExistingName(exchange), body.Value);
-        BindResult bound = await session.BindAsync(binding, key.Text);
+        BindResult bound = await session.Exchanges.BindAsync(binding, key.Text);
         var response = new CreateBindingResponse(bound.Id, bound.IsNew);
         return bound.IsNew ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
@@ -70,7 +70,7 @@ internal static class BindingEndpoints
     {
         // Text that is not a number becomes the id 0, which no binding has.
         uint id = uint.TryParse(binding, NumberStyles.None, CultureInfo.InvariantCulture, out uint parsed) ? parsed : 0;
-        await session.UnbindAsync(session.VirtualHost.Id, id, key.Text);
+        await session.Exchanges.UnbindAsync(session.VirtualHost.Id, id, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 

@@ -26,7 +26,7 @@ internal static class ExchangeEndpoints
             CorrelationId = body.Value.CorrelationId,
             TimestampSeconds = body.Value.Timestamp,
         };
-        QueueName[] queues = await session.FindRouteAsync(
+        QueueName[] queues = await session.Exchanges.FindRouteAsync(
             session.VirtualHost.Id, Utf8Text.Of(exchange), Utf8Text.Of(body.Value.RoutingKey ?? ""),
             NewMessages.Encode(properties));
         return TypedResults.Ok(new RouteResponse([.. queues.Take(MaxRoutedNames).Select(queue => $"{queue}")], queues.Length));
@@ -40,7 +40,7 @@ internal static class ExchangeEndpoints
         BrokerSession session, string? search, [Range(1, 1_000)] int limit = 100, string? after = null)
     {
         var query = new PageQuery(limit) { Search = Utf8Text.Of(search ?? "").Bytes, After = Utf8Text.Of(after ?? "").Bytes };
-        ListPage<ExchangeInfo> page = await session.ListExchangesAsync(session.VirtualHost.Id, query);
+        ListPage<ExchangeInfo> page = await session.Exchanges.ListAsync(session.VirtualHost.Id, query);
         return TypedResults.Ok(new ExchangeListResponse([.. page.Items.Select(ResponseOf)], page.Next));
     }
 
@@ -52,11 +52,11 @@ internal static class ExchangeEndpoints
     {
         var name = Utf8Text.Of(RoutePaths.NewName(exchange));
         ExchangeSettings settings = SettingsOf(body.Value);
-        bool isNew = await session.DeclareExchangeAsync(session.VirtualHost.Id, name, settings, key.Text);
+        bool isNew = await session.Exchanges.DeclareAsync(session.VirtualHost.Id, name, settings, key.Text);
 
         // The engine does not compare the hash key, because RabbitMQ accepts a declaration with another one.
         if (!isNew && settings.Type == ExchangeType.ConsistentHash
-            && await session.FindExchangeAsync(session.VirtualHost.Id, name) is { } found
+            && await session.Exchanges.FindAsync(session.VirtualHost.Id, name) is { } found
             && HashKey.Of(found.Settings) != HashKey.Of(settings))
         {
             throw new ProblemException(new Problem(Reason.ExchangeDiffers, $"\"{exchange}\""));
@@ -69,7 +69,7 @@ internal static class ExchangeEndpoints
     /// <summary>Show the settings of an exchange.</summary>
     internal static async Task<Ok<ExchangeResponse>> GetExchangeAsync(BrokerSession session, string exchange)
     {
-        ExchangeInfo? found = await session.FindExchangeAsync(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
+        ExchangeInfo? found = await session.Exchanges.FindAsync(session.VirtualHost.Id, RoutePaths.ExistingName(exchange));
         return TypedResults.Ok(ResponseOf(found ?? throw new ProblemException(Outcomes.NoSuchExchange(exchange))));
     }
 
@@ -80,7 +80,7 @@ internal static class ExchangeEndpoints
     {
         Utf8Text name = RoutePaths.ExistingName(exchange);
         long bindings =
-            await session.DeleteExchangeAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
+            await session.Exchanges.DeleteAsync(session.VirtualHost.Id, name, ifUnused, key.Text, deletesMessages: true);
         return TypedResults.Ok(new DeleteExchangeResponse(bindings));
     }
 

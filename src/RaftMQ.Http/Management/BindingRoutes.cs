@@ -49,7 +49,8 @@ internal static class BindingRoutes
     private static async Task ListAsync(HttpContext context, Func<BindingInfo, bool> isWanted)
     {
         IEnumerable<(BindingInfo Item, string Host)> found = await context.ListByHostAsync(
-            host => context.Session().ListBindingsAsync(host, isWanted, includeImplicit: true), binding => binding.VirtualHost);
+            host => context.Session().Exchanges.ListBindingsAsync(host, isWanted, includeImplicit: true),
+            binding => binding.VirtualHost);
         await ManagementResponse.SendAsync(
             context, found, each => $"{each.Item.Target}", each => QueueJson.Of(each.Item, each.Host));
     }
@@ -66,7 +67,7 @@ internal static class BindingRoutes
             Arguments = fields.Table("arguments"),
         };
         bind = BindingArguments.Normalize(bind);
-        await context.Session().BindAsync(bind);
+        await context.Session().Exchanges.BindAsync(bind);
         BindingInfo added = await FindAsync(context, binding => binding.RoutingKey == bind.RoutingKey
             && binding.Arguments.Encoded.Span.SequenceEqual(bind.Arguments.Encoded.Span)) ?? throw NoSuchBinding();
 
@@ -87,7 +88,7 @@ internal static class BindingRoutes
 
     private static async Task DeleteAsync(HttpContext context)
     {
-        await context.Session().UnbindAsync(Binding.Of(await FindByKeyAsync(context)));
+        await context.Session().Exchanges.UnbindAsync(Binding.Of(await FindByKeyAsync(context)));
         ManagementResponse.Done(context);
     }
 
@@ -110,6 +111,6 @@ internal static class BindingRoutes
     {
         uint host = (await context.HostAsync()).Id;
         Func<BindingInfo, bool> isBetween = FilterOf(context);
-        return await context.Session().FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding));
+        return await context.Session().Exchanges.FindBindingAsync(host, binding => isBetween(binding) && isWanted(binding));
     }
 }

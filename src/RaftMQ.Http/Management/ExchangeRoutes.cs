@@ -39,7 +39,7 @@ internal static class ExchangeRoutes
     {
         var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => host.Name.ToString());
         uint? only = context.HasHost() ? hosts.Keys.Single() : null;
-        ExchangeInfo[] found = await context.Session().ListExchangesAsync(only);
+        ExchangeInfo[] found = await context.Session().Exchanges.ListAsync(only);
         Func<JsonObject, ExchangeInfo, JsonObject> addStatistics =
             await StatisticsJson.ReadExchangesAsync(context, session => session.ListExchangeStatisticsAsync(only));
         IEnumerable<ExchangeInfo> all = found.Where(exchange => hosts.ContainsKey(exchange.VirtualHost));
@@ -56,7 +56,7 @@ internal static class ExchangeRoutes
         VirtualHostInfo host = await context.HostAsync();
         Utf8Text name = NameOf(context);
         ExchangeInfo info = name.IsEmpty ? Default(host.Id)
-            : await context.Session().FindExchangeAsync(host.Id, name)
+            : await context.Session().Exchanges.FindAsync(host.Id, name)
                 ?? throw ManagementPaths.NotFound($"no exchange '{name}'");
         Func<JsonObject, ExchangeInfo, JsonObject> addStatistics = await StatisticsJson.ReadExchangesAsync(
             context, async session => await session.FindExchangeStatisticsAsync(host.Id, name) is { } found ? [found] : []);
@@ -74,14 +74,15 @@ internal static class ExchangeRoutes
             IsInternal = fields.Flag("internal"),
             Durable = fields.Flag("durable"),
         };
-        ManagementResponse.Done(context, isNew: await context.Session().DeclareExchangeAsync(host.Id, NameOf(context), settings));
+        ManagementResponse.Done(
+            context, isNew: await context.Session().Exchanges.DeclareAsync(host.Id, NameOf(context), settings));
     }
 
     private static async Task DeleteAsync(HttpContext context)
     {
         VirtualHostInfo host = await context.HostAsync();
         bool ifUnused = context.Request.Query["if-unused"] == "true";
-        await context.Session().DeleteExchangeAsync(host.Id, NameOf(context), ifUnused);
+        await context.Session().Exchanges.DeleteAsync(host.Id, NameOf(context), ifUnused);
         ManagementResponse.Done(context);
     }
 }

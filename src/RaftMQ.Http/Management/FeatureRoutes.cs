@@ -102,7 +102,7 @@ internal static class FeatureRoutes
         IEnumerable<Parameter> limits = (await context.HostsAsync()).Where(host => host.Limits.Resources.Any()).Select(
             host => new Parameter(LimitRoutes.Component, "limits", () => LimitRoutes.ParameterOf(host, $"{host.Name}")));
         IEnumerable<(Policy Item, string Host)> policies =
-            await context.ListByHostAsync(context.Session().ListPoliciesAsync, policy => policy.VirtualHost);
+            await context.ListByHostAsync(context.Session().Policies.ListAsync, policy => policy.VirtualHost);
         IEnumerable<Parameter> ofOperators = policies.Where(each => each.Item.IsOperator).Select(each => new Parameter(
             PolicyRoutes.OperatorComponent, $"{each.Item.Name}", () => PolicyRoutes.ParameterOf(each.Item, each.Host)));
         return limits.Concat(ofOperators)

@@ -111,7 +111,7 @@ internal static class LimitRoutes
     private static async Task ListUsersAsync(HttpContext context)
     {
         string? only = context.Request.RouteValues.ContainsKey("user") ? context.RouteText("user") : null;
-        (string User, ResourceLimits Limits)[] users = await context.Session().ListUserLimitsAsync(only);
+        (string User, ResourceLimits Limits)[] users = await context.Session().Users.ListLimitsAsync(only);
         ManagementResponse.Write(context, new JsonArray(
         [
             .. users.Where(each => each.Limits.Resources.Any())
@@ -123,7 +123,7 @@ internal static class LimitRoutes
     {
         VirtualHostInfo host = await context.HostAsync();
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfVirtualHost, removes);
-        await context.Session().ChangeVirtualHostLimitsAsync(host.Id, changes);
+        await context.Session().VirtualHosts.ChangeLimitsAsync(host.Id, changes);
         ManagementResponse.Done(context);
     }
 
@@ -131,7 +131,7 @@ internal static class LimitRoutes
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
         ResourceLimits changes = await ReadAsync(context, ResourceRow.OfUser, removes);
-        await context.Session().SetUserAsync(name, new UserChanges { Limits = changes }, UserCondition.IfExists);
+        await context.Session().Users.SetAsync(name, new UserChanges { Limits = changes }, UserCondition.IfExists);
         ManagementResponse.Done(context);
     }
 

@@ -9,13 +9,13 @@ internal static class ManagementPaths
     public static async Task<VirtualHostInfo> HostAsync(this HttpContext context)
     {
         string name = context.RouteText("vhost");
-        return await context.Session().FindVirtualHostAsync(name) ?? throw NotFound($"no vhost '{name}'");
+        return await context.Session().VirtualHosts.FindAsync(name) ?? throw NotFound($"no vhost '{name}'");
     }
 
     /// <summary>The virtual host in the path. If the path has none, all virtual hosts that the user may see.</summary>
     public static async Task<VirtualHostInfo[]> HostsAsync(this HttpContext context) => context.HasHost()
         ? [await context.HostAsync()]
-        : [.. (await context.Session().ListVirtualHostsAsync()).Select(listed => listed.Host)];
+        : [.. (await context.Session().VirtualHosts.ListAsync()).Select(listed => listed.Host)];
 
     /// <summary>Lists the items of <see cref="HostsAsync"/>, each with the name of its virtual host.</summary>
     /// <param name="list">Lists the items of one virtual host, or of all visible virtual hosts if the argument is null.</param>

@@ -27,7 +27,7 @@ internal static class MessageRoutes
             Properties = properties.Encode(),
         };
         var message = new NewMessage(content) { VirtualHost = host.Id, MayBePartial = true };
-        PublishResult result = (await context.Session().PublishAsync([PropertyRules.Apply(message, properties)]))[0];
+        PublishResult result = (await context.Session().Messages.PublishAsync([PropertyRules.Apply(message, properties)]))[0];
         if (result.Problem is { } problem)
         {
             throw new ProblemException(problem);
@@ -56,8 +56,33 @@ internal static class MessageRoutes
         int count = await CountAsync(context, name, fields.Number("count") ?? 1);
         int truncate = (int)Math.Clamp(fields.Number("truncate") ?? int.MaxValue, 0, int.MaxValue);
         bool isBase64 = fields.Choice("encoding", "auto", "base64") == "base64";
-        (IReadOnlyList<ReceivedMessage> messages, long left) =
-            await context.Session().ReceiveAndSettleAsync(name, count, outcome);
+        await ApiRequest.Of(context).ReserveResponseAsync();
+        await context.Session().Messages.ReceiveAsync(name, new ReceiveOptions(count), async received =>
+        {
+            long left = await SettleAsync(context.Session(), name, received.Messages, outcome);
+            await SendAsync(context, received.Messages, left, isBase64, truncate);
+        });
+    }
+
+    /// <summary>As in RabbitMQ, the messages are settled before the client gets them.</summary>
+    /// <returns>How many other messages were ready before the settlement.</returns>
+    private static async Task<long> SettleAsync(
+        BrokerSession session, QueueName name, IReadOnlyList<ReceivedMessage> messages, SettleOutcome outcome)
+    {
+        if (messages.Count == 0)
+        {
+            return 0;
+        }
+
+        QueueInfo? queue = await session.Queues.FindAsync(name);
+        await session.Messages.SettleAsync(
+            new Settlement(name, outcome, [.. messages.Select(message => (message.Delivery.Queue, message.Receipt))]));
+        return (queue?.Ready + queue?.Blocked) ?? 0;
+    }
+
+    private static async Task SendAsync(
+        HttpContext context, IReadOnlyList<ReceivedMessage> messages, long left, bool isBase64, int truncate)
+    {
         context.Response.ContentType = MediaType.Json;
         context.Response.Headers.CacheControl = "no-store";
         PipeWriter output = context.Response.BodyWriter;
@@ -78,9 +103,9 @@ internal static class MessageRoutes
     /// </summary>
     private static async Task<int> CountAsync(HttpContext context, QueueName name, long wanted)
     {
-        const int Most = BrokerSession.MaxReceivedMessages;
+        const int Most = MessageSession.MaxReceivedMessages;
         bool isTooMany = wanted > Most
-            && await context.Session().FindQueueAsync(name) is { Ready: > Most, Settings.IsStream: false };
+            && await context.Session().Queues.FindAsync(name) is { Ready: > Most, Settings.IsStream: false };
         return wanted < 1 || isTooMany
             ? throw new ProblemException(Problem.Of(Reason.BadValue, $"count is {wanted}", $"get 1 to {Most} messages at a time"))
             : (int)Math.Min(wanted, Most);

@@ -91,10 +91,10 @@ internal static class PermissionRoutes
     private static async Task<(Accounts Accounts, string? User, Dictionary<uint, string> Hosts)> SelectAsync(HttpContext context)
     {
         var hosts = (await context.HostsAsync()).ToDictionary(host => host.Id, host => $"{host.Name}");
-        Accounts accounts = await context.Session().GetAccountsAsync();
+        Accounts accounts = await context.Session().Users.GetAccountsAsync();
         string? user = InPath(context, "user");
         return user is null || accounts.FindUser(user) is not null
-            || (user == User.Guest && context.Session().HasBuiltInGuest(accounts))
+            || (user == User.Guest && context.Session().Users.HasBuiltInGuest(accounts))
             ? (accounts, user, hosts)
             : throw new ProblemException(Outcomes.NoSuchUser(user));
     }
@@ -102,7 +102,7 @@ internal static class PermissionRoutes
     private static async Task<IEnumerable<JsonObject>> FindAsync(HttpContext context)
     {
         (Accounts accounts, string? user, Dictionary<uint, string> hosts) = await SelectAsync(context);
-        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => context.Session().HasBuiltInGuest(accounts))
+        IEnumerable<Permission> ofGuest = hosts.Keys.Where(_ => context.Session().Users.HasBuiltInGuest(accounts))
             .Select(host => UserRules.Everything(User.Guest, host));
         return accounts.Permissions.Concat(ofGuest)
             .Where(each => hosts.ContainsKey(each.VirtualHost) && each.User == (user ?? each.User))
@@ -126,13 +126,13 @@ internal static class PermissionRoutes
     {
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
         Permission permission = Read(user, host, await ManagementFields.ReadAsync(context));
-        ManagementResponse.Done(context, isNew: await context.Session().SetPermissionAsync(permission));
+        ManagementResponse.Done(context, isNew: await context.Session().Users.SetPermissionAsync(permission));
     }
 
     private static async Task DeleteAsync(HttpContext context)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
-        await context.Session().DeletePermissionAsync(name, (await context.HostAsync()).Id);
+        await context.Session().Users.DeletePermissionAsync(name, (await context.HostAsync()).Id);
         ManagementResponse.Done(context);
     }
 
@@ -141,13 +141,13 @@ internal static class PermissionRoutes
         (uint host, string user) = ((await context.HostAsync()).Id, RoutePaths.UserName(context.RouteText("user")));
         ManagementFields fields = await ManagementFields.ReadAsync(context);
         TopicPermission permission = ReadTopic(user, host, fields, InPath(context, Exchange));
-        ManagementResponse.Done(context, isNew: await context.Session().SetTopicPermissionAsync(permission));
+        ManagementResponse.Done(context, isNew: await context.Session().Users.SetTopicPermissionAsync(permission));
     }
 
     private static async Task DeleteTopicsAsync(HttpContext context)
     {
         await RequireTopicsAsync(context);
-        await context.Session().DeleteTopicPermissionAsync(
+        await context.Session().Users.DeleteTopicPermissionAsync(
             context.RouteText("user"), (await context.HostAsync()).Id, InPath(context, Exchange));
         ManagementResponse.Done(context);
     }

@@ -97,7 +97,7 @@ internal sealed class PolicyRoutes(bool isOperator)
     private async Task ListAsync(HttpContext context)
     {
         IEnumerable<(Policy Item, string Host)> all =
-            await context.ListByHostAsync(context.Session().ListPoliciesAsync, policy => policy.VirtualHost);
+            await context.ListByHostAsync(context.Session().Policies.ListAsync, policy => policy.VirtualHost);
         await ManagementResponse.SendAsync(
             context, all.Where(each => each.Item.IsOperator == isOperator), each => $"{each.Item.Name}",
             each => Describe(each.Item, each.Host));
@@ -123,7 +123,7 @@ internal sealed class PolicyRoutes(bool isOperator)
             throw Refused($"{removed.Name} is not a recognised policy setting; leave it out, as every queue is replicated");
         }
 
-        await context.Session().SetPolicyAsync(policy);
+        await context.Session().Policies.SetAsync(policy);
         foreach (string warning in WarningsOf(policy))
         {
             ManagementResponse.Warn(context, $"policy '{name}': {warning}");
@@ -136,10 +136,10 @@ internal sealed class PolicyRoutes(bool isOperator)
     {
         VirtualHostInfo host = await context.HostAsync();
         string name = context.RouteText("policy");
-        await context.Session().DeletePolicyAsync(host.Id, name, isOperator);
+        await context.Session().Policies.DeleteAsync(host.Id, name, isOperator);
         ManagementResponse.Done(context);
     }
 
     private Task<Policy?> FindAsync(HttpContext context, VirtualHostInfo host, string name) =>
-        context.Session().FindPolicyAsync(host.Id, name, isOperator);
+        context.Session().Policies.FindAsync(host.Id, name, isOperator);
 }

@@ -16,7 +16,7 @@ internal static class QueueRoutes
 
     private static async Task PurgeAsync(HttpContext context)
     {
-        await context.Session().PurgeAsync(await context.QueueAsync(), includeParked: true);
+        await context.Session().Queues.PurgeAsync(await context.QueueAsync(), includeParked: true);
         ManagementResponse.Done(context);
     }
 
@@ -25,7 +25,7 @@ internal static class QueueRoutes
         var query = StatisticsQuery.Read(context);
         (IEnumerable<(QueueWithStatistics Item, string Host)> all, HistoryView history) = await context.Monitor().Statistics
             .WithHistoryAsync(() =>
-                context.ListByHostAsync(context.Session().ListQueuesAsync, each => each.Queue.Name.VirtualHost));
+                context.ListByHostAsync(context.Session().Queues.ListAsync, each => each.Queue.Name.VirtualHost));
         query.RequireFewSamples(all.Count());
         await ManagementResponse.SendAsync(
             context,
@@ -40,7 +40,7 @@ internal static class QueueRoutes
         QueueName name = await context.QueueAsync();
         var query = StatisticsQuery.Read(context);
         (QueueWithStatistics queue, HistoryView history) = await context.Monitor().Statistics.WithHistoryAsync(async () =>
-            await context.Session().FindQueueWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
+            await context.Session().Queues.FindWithStatisticsAsync(name) ?? throw ManagementPaths.NotFound($"no queue '{name}'"));
         JsonObject described =
             StatisticsJson.AddQueue(Describe(context, queue, context.RouteText("vhost")), queue, history, query);
         if (!query.IsDisabled)
@@ -64,9 +64,9 @@ internal static class QueueRoutes
         }
 
         ManagementFields fields = await ManagementFields.ReadAsync(context);
-        ManagementResponse.Done(context, isNew: await context.Session().DeclareQueueAsync(
+        ManagementResponse.Done(context, isNew: await context.Session().Queues.DeclareAsync(
             host, Utf8Text.Of(name), fields.Table("arguments"), fields.Flag("durable"), fields.Flag("auto_delete")));
-        if (await context.Session().FindQueueAsync(QueueName.Of(name, host.Id)) is { } queue
+        if (await context.Session().Queues.FindAsync(QueueName.Of(name, host.Id)) is { } queue
             && new EffectiveSettings(queue.Layers).Idle.ToArray() is [_, ..] idle)
         {
             ManagementResponse.Warn(context, $"queue '{name}': no effect: {string.Join(", ", idle)}");
@@ -77,7 +77,7 @@ internal static class QueueRoutes
     {
         IQueryCollection query = context.Request.Query;
         var options = new DeleteQueueOptions(query["if-empty"] == "true", query["if-unused"] == "true", IgnoresDelivered: true);
-        await context.Session().DeleteQueueAsync(await context.QueueAsync(), options);
+        await context.Session().Queues.DeleteAsync(await context.QueueAsync(), options);
         ManagementResponse.Done(context);
     }
 }

@@ -148,15 +148,15 @@ internal static class UserRoutes
     }
 
     private static IEnumerable<User> UsersOf(HttpContext context, Accounts accounts) =>
-        context.Session().HasBuiltInGuest(accounts) ? accounts.Users.Append(new User(User.Guest, UserRole.Admin, ""))
+        context.Session().Users.HasBuiltInGuest(accounts) ? accounts.Users.Append(new User(User.Guest, UserRole.Admin, ""))
             : accounts.Users;
 
     private static async Task ListAsync(HttpContext context) => await ManagementResponse.SendAsync(
-        context, UsersOf(context, await context.Session().GetAccountsAsync()), user => user.Name, Describe);
+        context, UsersOf(context, await context.Session().Users.GetAccountsAsync()), user => user.Name, Describe);
 
     private static async Task ListWithoutPermissionsAsync(HttpContext context)
     {
-        Accounts accounts = await context.Session().GetAccountsAsync();
+        Accounts accounts = await context.Session().Users.GetAccountsAsync();
         IEnumerable<User> users = accounts.Users.Where(user => !UserRules.NeedsNoPermissions(user))
             .ExceptBy(accounts.Permissions.Select(permission => permission.User), user => user.Name);
         await ManagementResponse.SendAsync(context, users, user => user.Name, Describe);
@@ -165,7 +165,7 @@ internal static class UserRoutes
     private static async Task GetAsync(HttpContext context)
     {
         string name = context.RouteText("user");
-        User? user = UsersOf(context, await context.Session().GetAccountsAsync()).FirstOrDefault(each => each.Name == name);
+        User? user = UsersOf(context, await context.Session().Users.GetAccountsAsync()).FirstOrDefault(each => each.Name == name);
         ManagementResponse.Write(context, Describe(user ?? throw new ProblemException(Outcomes.NoSuchUser(name))));
     }
 
@@ -174,14 +174,14 @@ internal static class UserRoutes
         string name = context.RouteText("user");
         List<string> warnings = [];
         UserChanges changes = Read(name, await ManagementFields.ReadAsync(context), warnings.Add);
-        ManagementResponse.Done(context, isNew: await context.Session().SetUserAsync(name, changes));
+        ManagementResponse.Done(context, isNew: await context.Session().Users.SetAsync(name, changes));
         warnings.ForEach(warning => ManagementResponse.Warn(context, warning));
     }
 
     private static async Task DeleteAsync(HttpContext context)
     {
         string name = RoutePaths.UserName(context.RouteText("user"));
-        await context.Session().DeleteUserAsync(name);
+        await context.Session().Users.DeleteAsync(name);
         ManagementResponse.Done(context);
     }
 
@@ -192,9 +192,10 @@ internal static class UserRoutes
             ?? throw ManagementFields.Missing("users");
         BrokerSession session = context.Session();
         await session.KeepAdminRightsAsync();
-        foreach (string name in names.Intersect(UsersOf(context, await session.GetAccountsAsync()).Select(user => user.Name)))
+        Accounts accounts = await session.Users.GetAccountsAsync();
+        foreach (string name in names.Intersect(UsersOf(context, accounts).Select(user => user.Name)))
         {
-            await session.DeleteUserAsync(name);
+            await session.Users.DeleteAsync(name);
         }
 
         ManagementResponse.Done(context);

@@ -71,7 +71,7 @@ internal static class VirtualHostRoutes
     {
         ["description"] = host.Description,
         ["tags"] = new JsonArray([.. host.Tags.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(tag => (JsonNode)tag)]),
-        [DefaultQueueType] = QueueDeclaration.NameOf(session.DefaultQueueTypeOf(host)),
+        [DefaultQueueType] = QueueDeclaration.NameOf(session.VirtualHosts.DefaultQueueTypeOf(host)),
     };
 
     private static async Task ListAsync(HttpContext context)
@@ -97,8 +97,9 @@ internal static class VirtualHostRoutes
         VirtualHostChanges changes = Read(name, fields, warning => ManagementResponse.Warn(context, warning));
 
         // As in RabbitMQ, a request without a type resets the type. An import without a type keeps it.
-        changes = changes with { DefaultQueueType = changes.DefaultQueueType ?? context.Session().DefaultQueueTypeOf(default) };
-        ManagementResponse.Done(context, isNew: await context.Session().SetVirtualHostAsync(name, changes));
+        QueueType ofNode = context.Session().VirtualHosts.DefaultQueueTypeOf(default);
+        changes = changes with { DefaultQueueType = changes.DefaultQueueType ?? ofNode };
+        ManagementResponse.Done(context, isNew: await context.Session().VirtualHosts.SetAsync(name, changes));
     }
 
     /// <summary>Deletes a virtual host with its queues, as RabbitMQ does.</summary>
@@ -111,7 +112,7 @@ internal static class VirtualHostRoutes
                 Reason.BadValue, "the vhost / cannot be deleted", "delete its queues and exchanges one by one"));
         }
 
-        await context.Session().DeleteVirtualHostAsync($"{host.Name}", ifEmpty: false);
+        await context.Session().VirtualHosts.DeleteAsync($"{host.Name}", ifEmpty: false);
         ManagementResponse.Done(context);
     }
 }

@@ -27,15 +27,17 @@ internal static class BrowseEndpoints
     internal static Task PeekMessagesAsync(
         HttpContext context, BrokerSession session, string queue,
         [AllowedValues("ready", "held", "delayed", "blocked", "blocking", "parked")] string state = "ready",
-        [Range(1, 100)] int limit = 10, [Range(0, BrokerSession.MaxPeekBytes)] int maxBodyBytes = 1024,
+        [Range(1, 100)] int limit = 10, [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
         [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) => PeekAsync(
         context, session, session.QueueNamed(queue), Enum.Parse<MessageState>(state, ignoreCase: true), limit, maxBodyBytes,
         search);
 
     /// <summary>Look at one message, with its whole payload.</summary>
-    internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle) =>
-        await MessageWriter.SendAsync(
-            context, [Show(await session.PeekAsync(session.QueueNamed(queue), Parse(handle)), int.MaxValue, session.Calendar)]);
+    internal static async Task GetMessageAsync(HttpContext context, BrokerSession session, string queue, string handle)
+    {
+        PeekedMessage message = await session.Browsing.PeekAsync(session.QueueNamed(queue), Parse(handle));
+        await MessageWriter.SendAsync(context, [Show(message, int.MaxValue, session.Calendar)]);
+    }
 
     /// <summary>Delete a message that no consumer holds.</summary>
     internal static Task<Ok<EmptyResponse>> DeleteMessageAsync(
@@ -58,14 +60,14 @@ internal static class BrowseEndpoints
     /// <param name="search">Show only messages with this text in the payload, or in a header as name=value.</param>
     internal static Task PeekDelayedMessagesAsync(
         HttpContext context, BrokerSession session, string exchange, [Range(1, 100)] int limit = 10,
-        [Range(0, BrokerSession.MaxPeekBytes)] int maxBodyBytes = 1024,
+        [Range(0, BrowsingSession.MaxPeekBytes)] int maxBodyBytes = 1024,
         [MaxLength(FieldBounds.MaxTextBytes)] string? search = null) =>
         PeekAsync(context, session, DelayQueueOf(session, exchange), MessageState.Delayed, limit, maxBodyBytes, search);
 
     /// <summary>Look at one message of a delayed exchange, with its whole payload.</summary>
     internal static async Task GetDelayedMessageAsync(HttpContext context, BrokerSession session, string exchange, string handle)
     {
-        PeekedMessage message = await session.PeekAsync(DelayQueueOf(session, exchange), Parse(handle));
+        PeekedMessage message = await session.Browsing.PeekAsync(DelayQueueOf(session, exchange), Parse(handle));
         await MessageWriter.SendAsync(context, [Show(message, int.MaxValue, session.Calendar)]);
     }
 
@@ -86,8 +88,9 @@ internal static class BrowseEndpoints
         HttpContext context, BrokerSession session, QueueName name, MessageState wanted, int limit, int maxBodyBytes,
         string? search)
     {
-        (List<PeekedMessage> found, int searched) = search is null ? ([.. await session.PeekAsync(name, wanted, limit)], 0)
-            : await session.SearchAsync(name, wanted, search, limit);
+        (List<PeekedMessage> found, int searched) = search is null
+            ? ([.. await session.Browsing.PeekAsync(name, wanted, limit)], 0)
+            : await session.Browsing.SearchAsync(name, wanted, search, limit);
         await MessageWriter.SendAsync(
             context, [.. found.Select(each => Show(each, maxBodyBytes, session.Calendar))],
             search is null ? "" : $",\"searched\":{searched}");
@@ -96,7 +99,7 @@ internal static class BrowseEndpoints
     private static async Task<Ok<EmptyResponse>> ChangeAsync(
         BrokerSession session, QueueName queue, string handle, MessageAction action, IdempotencyKey key, string target = "")
     {
-        await session.ChangeMessageAsync(queue, Parse(handle), action, key.Text, Utf8Text.Of(target));
+        await session.Browsing.ChangeAsync(queue, Parse(handle), action, key.Text, Utf8Text.Of(target));
         return TypedResults.Ok(new EmptyResponse());
     }
 

@@ -84,12 +84,12 @@ internal static class PublishEndpoints
     {
         if (confirm == "none")
         {
-            await session.PublishUnconfirmedAsync(messages, key.Text);
+            await session.Messages.PublishUnconfirmedAsync(messages, key.Text);
             JsonResponse.Write(context.Response, StatusCodes.Status202Accepted, "{}"u8);
             return;
         }
 
-        PublishResult[] results = await session.PublishAsync(messages, key.Text);
+        PublishResult[] results = await session.Messages.PublishAsync(messages, key.Text);
         if (results is [{ Problem: { } only }])
         {
             throw new ProblemException(only);

@@ -27,16 +27,18 @@ internal static class ReceiveEndpoints
             FieldRule.Number("maxMessages", new ValueRange(1, 1)).RequireNumber("field", request.MaxMessages);
         }
 
-        var options = new ReceiveOptions(request.MaxMessages, request.AutoAccept ? null : request.VisibilityTimeoutMs)
+        var options = new ReceiveOptions(request.MaxMessages)
         {
+            LeaseMs = request.VisibilityTimeoutMs,
+            AutoAccept = request.AutoAccept,
             WaitMs = request.WaitMs,
             StopWaiting = service.Connections.Draining,
         };
-        ReceiptSigner signer = await session.GetReceiptSignerAsync();
-        await session.ReceiveAsync(
+        ReceiptSigner signer = await session.Messages.GetReceiptSignerAsync();
+        await session.Messages.ReceiveAsync(
             name, options,
-            messages => raw ? MessageWriter.SendRawAsync(context, name, messages, signer)
-                : MessageWriter.SendReceivedAsync(context, name, messages, signer, session.Calendar),
+            received => raw ? MessageWriter.SendRawAsync(context, name, received.Messages, signer)
+                : MessageWriter.SendReceivedAsync(context, name, received.Messages, signer, session.Calendar),
             key.Text);
     }
 }

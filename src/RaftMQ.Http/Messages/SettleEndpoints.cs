@@ -18,8 +18,9 @@ internal static class SettleEndpoints
     internal static async Task SettleAsync(
         HttpContext context, BrokerSession session, string queue, JsonBody<SettleMessagesRequest> body)
     {
-        Settlement settlement = SettlementOf(session.QueueNamed(queue), body.Value, await session.GetReceiptSignerAsync());
-        SettleResult[] settled = await session.SettleAsync(settlement);
+        Settlement settlement =
+            SettlementOf(session.QueueNamed(queue), body.Value, await session.Messages.GetReceiptSignerAsync());
+        SettleResult[] settled = await session.Messages.SettleAsync(settlement);
         string[] results = Array.ConvertAll(settled, result => result.ToString().ToLowerInvariant());
 
         // Accepting is idempotent: a message that no longer exists was accepted before.
@@ -45,8 +46,8 @@ internal static class SettleEndpoints
             throw JsonBody.Missing("publish", JsonBody.ExampleOf<TransactionRequest>());
         }
 
-        (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.GetReceiptSignerAsync());
-        PublishResult[] results = await session.CommitAsync(
+        (uint host, ReceiptSigner signer) = (session.VirtualHost.Id, await session.Messages.GetReceiptSignerAsync());
+        PublishResult[] results = await session.Messages.CommitAsync(
             [.. (body.Value.Settle ?? []).Select(settle => SettlementOf(QueueName.Of(settle.Queue, host), settle, signer))],
             [.. (body.Value.Publish ?? []).Select(publish => MessageOf(context.Request, session, publish))],
             key.Text);

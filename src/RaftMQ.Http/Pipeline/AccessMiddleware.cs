@@ -49,7 +49,7 @@ internal static class AccessMiddleware
         if (requirement.OrVirtualHost && !(caller.Role >= role))
         {
             uint host = context.Request.RouteValues[RoutePaths.VirtualHost] is not string name ? session.VirtualHost.Id
-                : (await session.FindVirtualHostAsync(name))?.Id
+                : (await session.VirtualHosts.FindAsync(name))?.Id
                     ?? throw new ProblemException(Problem.Of(Reason.NotFound, $"no vhost '{name}'"));
             await caller.RequireVirtualHostAsync(host, context.RequestAborted);
         }

@@ -15,7 +15,7 @@ internal static class PolicyEndpoints
     /// <summary>List the policies.</summary>
     internal static async Task<Ok<PolicyListResponse>> ListPoliciesAsync(BrokerSession session)
     {
-        Policy[] policies = await session.ListPoliciesAsync(session.VirtualHost.Id);
+        Policy[] policies = await session.Policies.ListAsync(session.VirtualHost.Id);
         return TypedResults.Ok(new PolicyListResponse([.. policies.Where(policy => !policy.IsOperator).Select(ResponseOf)]));
     }
 
@@ -33,14 +33,14 @@ internal static class PolicyEndpoints
             throw new ProblemException(Problem.Of(Reason.BadValue, error ?? "no queue type has all of these settings"));
         }
 
-        await session.SetPolicyAsync(defined, key.Text);
+        await session.Policies.SetAsync(defined, key.Text);
         return TypedResults.Ok(new SetPolicyResponse(policy, TypesOf(defined)));
     }
 
     /// <summary>Show a policy.</summary>
     internal static async Task<Ok<PolicyResponse>> GetPolicyAsync(BrokerSession session, string policy)
     {
-        Policy? found = await session.FindPolicyAsync(session.VirtualHost.Id, RoutePaths.NewName(policy));
+        Policy? found = await session.Policies.FindAsync(session.VirtualHost.Id, RoutePaths.NewName(policy));
         return TypedResults.Ok(
             ResponseOf(found ?? throw new ProblemException(new Problem(Reason.NoSuchPolicy, $"\"{policy}\""))));
     }
@@ -48,7 +48,7 @@ internal static class PolicyEndpoints
     /// <summary>Delete a policy. The queues get their own settings back.</summary>
     internal static async Task<Ok<EmptyResponse>> DeletePolicyAsync(BrokerSession session, string policy, IdempotencyKey key)
     {
-        await session.DeletePolicyAsync(session.VirtualHost.Id, RoutePaths.NewName(policy), key: key.Text);
+        await session.Policies.DeleteAsync(session.VirtualHost.Id, RoutePaths.NewName(policy), key: key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 

@@ -59,7 +59,7 @@ internal static class QueueEndpoints
             Offset = offset,
             IsDescending = order == "desc",
         };
-        ListPage<QueueInfo> page = await session.ListQueuesAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
+        ListPage<QueueInfo> page = await session.Queues.ListAsync(session.VirtualHost.Id, query, _sortKeys[sort]);
         IEnumerable<QueueResponse> queues = !diagnose ? page.Items.Select(ResponseOf)
             : (await monitor.Statistics.DiagnoseAsync(page.Items.Select(queue => queue.Name)))
                 .Select(each => ResponseOf(each.Queue) with { Diagnosis = each.Diagnosis });
@@ -75,7 +75,7 @@ internal static class QueueEndpoints
         QueueName name = session.QueueNamed(RoutePaths.NewName(queue));
         QueueType? type = SettingValues.TakeType(body.Value);
         var response = new CreateQueueResponse(
-            queue, await session.CreateQueueAsync(name, type, SettingValues.ToChanges(body.Value), key.Text));
+            queue, await session.Queues.CreateAsync(name, type, SettingValues.ToChanges(body.Value), key.Text));
         return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
 
@@ -86,7 +86,7 @@ internal static class QueueEndpoints
     {
         QueueName name = session.QueueNamed(queue);
         (QueueInfo found, QueueDiagnosis? diagnosis) = diagnose ? await monitor.Statistics.DiagnoseAsync(name)
-            : (await session.FindQueueAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
+            : (await session.Queues.FindAsync(name) ?? throw new ProblemException(Outcomes.NoSuchQueue(queue)), null!);
         return TypedResults.Ok(ResponseOf(found) with
         {
             Diagnosis = diagnosis is null ? null : diagnosis with { Origins = OriginsOf(found) },
@@ -106,7 +106,7 @@ internal static class QueueEndpoints
         }
 
         SettingChanges changes = SettingValues.ToChanges(body.Value);
-        QueueSettings effective = await session.OverrideAsync(session.QueueNamed(queue), changes, key.Text);
+        QueueSettings effective = await session.Queues.OverrideAsync(session.QueueNamed(queue), changes, key.Text);
         QueueSettingValues capped =
             SettingValues.Of(effective, each => changes.Names(each) && !changes.AgreesWith(effective, each));
         return TypedResults.Ok(new ChangeQueueResponse(queue) { Capped = capped.Count == 0 ? null : capped });
@@ -119,7 +119,7 @@ internal static class QueueEndpoints
     {
         IEnumerable<QueueSetting> named = settings?.Split(',').Select(SettingValues.SettingNamed)
             ?? SettingTable.Rows.Select(row => row.Setting);
-        await session.RemoveOverridesAsync(session.QueueNamed(queue), [.. named.Distinct()], key.Text);
+        await session.Queues.RemoveOverridesAsync(session.QueueNamed(queue), [.. named.Distinct()], key.Text);
         return TypedResults.Ok(new ChangeQueueResponse(queue));
     }
 
@@ -128,31 +128,31 @@ internal static class QueueEndpoints
     /// <param name="ifUnused">Delete the queue only if it has no consumers.</param>
     internal static async Task<Ok<MessageCountResponse>> DeleteQueueAsync(
         BrokerSession session, string queue, IdempotencyKey key, bool ifEmpty = false, bool ifUnused = false) =>
-        Count(await session.DeleteQueueAsync(session.QueueNamed(queue), new DeleteQueueOptions(ifEmpty, ifUnused), key.Text));
+        Count(await session.Queues.DeleteAsync(session.QueueNamed(queue), new DeleteQueueOptions(ifEmpty, ifUnused), key.Text));
 
     /// <summary>Remove the messages that nobody has received.</summary>
     /// <param name="parked">Also remove the parked messages.</param>
     internal static async Task<Ok<MessageCountResponse>> PurgeQueueAsync(
         BrokerSession session, string queue, IdempotencyKey key, bool parked = false) =>
-        Count(await session.PurgeAsync(session.QueueNamed(queue), parked, key.Text));
+        Count(await session.Queues.PurgeAsync(session.QueueNamed(queue), parked, key.Text));
 
     /// <summary>Make parked messages ready again, or send dead letters back.</summary>
     /// <param name="toSource">Send the ready dead letters of this queue back to the queues that they came from.</param>
     internal static async Task<Ok<MessageCountResponse>> RedriveQueueAsync(
         BrokerSession session, string queue, IdempotencyKey key, bool toSource = false) =>
-        Count(await session.RedriveAsync(session.QueueNamed(queue), toSource, key.Text));
+        Count(await session.Queues.RedriveAsync(session.QueueNamed(queue), toSource, key.Text));
 
     /// <summary>Stop the deliveries of a queue. Publishes and settlements go on.</summary>
     internal static async Task<Ok<ChangeQueueResponse>> PauseQueueAsync(BrokerSession session, string queue, IdempotencyKey key)
     {
-        await session.PauseAsync(session.QueueNamed(queue), isPaused: true, key.Text);
+        await session.Queues.PauseAsync(session.QueueNamed(queue), isPaused: true, key.Text);
         return TypedResults.Ok(new ChangeQueueResponse(queue));
     }
 
     /// <summary>Deliver the messages of a paused queue again.</summary>
     internal static async Task<Ok<ChangeQueueResponse>> ResumeQueueAsync(BrokerSession session, string queue, IdempotencyKey key)
     {
-        await session.PauseAsync(session.QueueNamed(queue), isPaused: false, key.Text);
+        await session.Queues.PauseAsync(session.QueueNamed(queue), isPaused: false, key.Text);
         return TypedResults.Ok(new ChangeQueueResponse(queue));
     }
 
@@ -164,7 +164,8 @@ internal static class QueueEndpoints
     {
         QueueName name = session.QueueNamed(queue);
         ListPage<ListedConsumer> page =
-            await (clients ? monitor.Clients.ListNamedConsumersAsync(name, limit) : session.ListConsumersAsync(name, limit));
+            await (clients ? monitor.Clients.ListNamedConsumersAsync(name, limit)
+                : session.Queues.ListConsumersAsync(name, limit));
         return TypedResults.Ok(new ConsumerListResponse([.. page.Items.Select(ResponseOf)], page.Total));
     }
 

@@ -28,7 +28,7 @@ internal static class StreamEndpoints
             WaitMs = request.WaitMs,
             StopWaiting = service.Connections.Draining,
         };
-        StreamMessages read = await session.ReadStreamAsync(session.QueueNamed(queue), options);
+        StreamMessages read = await session.Streams.ReadAsync(session.QueueNamed(queue), options);
         await MessageWriter.SendAsync(
             context, [.. read.Messages.Select(message => new MessageJson(message, message.Content.Body, session.Calendar))],
             $",\"next\":\"{read.Next}\",\"skipped\":{read.Skipped}");
@@ -41,7 +41,7 @@ internal static class StreamEndpoints
         BrokerSession session, string queue, [Range(1, 100)] int limit = 100, string? after = null)
     {
         (ImmutableSortedDictionary<Utf8Text, long> all, Func<long, long> lagOf) =
-            await session.ListOffsetsAsync(session.QueueNamed(queue));
+            await session.Streams.ListOffsetsAsync(session.QueueNamed(queue));
         var last = Utf8Text.Of(after ?? "");
         OffsetResponse[] found = [.. all.SkipWhile(each => all.KeyComparer.Compare(each.Key, last) <= 0).Take(limit + 1)
             .Select(each => new OffsetResponse($"{each.Key}", each.Value, lagOf(each.Value)))];
@@ -53,7 +53,7 @@ internal static class StreamEndpoints
     internal static async Task<Ok<OffsetResponse>> GetOffsetAsync(BrokerSession session, string queue, string reader)
     {
         (ImmutableSortedDictionary<Utf8Text, long> all, Func<long, long> lagOf) =
-            await session.ListOffsetsAsync(session.QueueNamed(queue));
+            await session.Streams.ListOffsetsAsync(session.QueueNamed(queue));
         return all.TryGetValue(NameOf(reader), out long offset)
             ? TypedResults.Ok(new OffsetResponse(reader, offset, lagOf(offset)))
             : throw new ProblemException(new Problem(Reason.NoSuchOffset) { Queue = queue });
@@ -66,7 +66,8 @@ internal static class StreamEndpoints
         StreamPosition position = StreamPosition.Parse($"{body.Value.Offset}") ?? throw FieldRule.Refused(
             "offset", Reason.BadValue, "the field \"offset\" names no place in a stream",
             "use \"next\" of the last read, or an offset from 0");
-        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), position.Offset, position.StreamId, key.Text);
+        await session.Streams.StoreOffsetAsync(
+            session.QueueNamed(queue), NameOf(reader), position.Offset, position.StreamId, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -74,7 +75,7 @@ internal static class StreamEndpoints
     internal static async Task<Ok<EmptyResponse>> DeleteOffsetAsync(
         BrokerSession session, string queue, string reader, IdempotencyKey key)
     {
-        await session.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), offset: null, streamId: null, key.Text);
+        await session.Streams.StoreOffsetAsync(session.QueueNamed(queue), NameOf(reader), offset: null, streamId: null, key.Text);
         return TypedResults.Ok(new EmptyResponse());
     }
 

@@ -17,18 +17,18 @@ internal static class TokenEndpoints
     /// Exchange the password of this request for a token. The token is valid for 12 hours, or until the password changes.
     /// </summary>
     internal static async Task<Ok<LoginResponse>> LogInAsync(BrokerSession session) =>
-        TypedResults.Ok(new LoginResponse(await session.CreateLoginTokenAsync()));
+        TypedResults.Ok(new LoginResponse(await session.Users.CreateLoginTokenAsync()));
 
     /// <summary>Revoke the token that this request uses, if POST /v1/login has created the token.</summary>
     internal static async Task<Ok<EmptyResponse>> LogOutAsync(BrokerSession session)
     {
-        await session.RevokeLoginTokenAsync();
+        await session.Users.RevokeLoginTokenAsync();
         return TypedResults.Ok(new EmptyResponse());
     }
 
     /// <summary>List the tokens that have not expired, without their secrets.</summary>
     internal static async Task<Ok<TokenListResponse>> ListTokensAsync(BrokerSession session) =>
-        TypedResults.Ok(new TokenListResponse([.. (await session.ListTokensAsync()).Select(ResponseOf)]));
+        TypedResults.Ok(new TokenListResponse([.. (await session.Users.ListTokensAsync()).Select(ResponseOf)]));
 
     /// <summary>Create a token.</summary>
     /// <response code="201">The token. Only this response has its secret.</response>
@@ -43,7 +43,7 @@ internal static class TokenEndpoints
         }
 
         (Token token, string secret) =
-            await session.CreateTokenAsync(RoutePaths.UserName(user), description, TimeSpan.FromMilliseconds(expiresInMs));
+            await session.Users.CreateTokenAsync(RoutePaths.UserName(user), description, TimeSpan.FromMilliseconds(expiresInMs));
         return TypedResults.Created((string?)null, ResponseOf(token) with { Token = secret });
     }
 
@@ -51,7 +51,7 @@ internal static class TokenEndpoints
     /// <param name="id">The id of the token.</param>
     internal static async Task<Ok<EmptyResponse>> RevokeTokenAsync(BrokerSession session, string id)
     {
-        await session.RevokeTokenAsync(RoutePaths.NewName(id));
+        await session.Users.RevokeTokenAsync(RoutePaths.NewName(id));
         return TypedResults.Ok(new EmptyResponse());
     }
 

@@ -23,7 +23,7 @@ internal static class UserEndpoints
     /// <summary>List the users.</summary>
     internal static async Task<Ok<UserListResponse>> ListUsersAsync(BrokerSession session)
     {
-        (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
+        (Accounts accounts, Dictionary<uint, string> hosts) = await session.Users.GetAccountsWithHostsAsync();
         ILookup<string, Permission> permissions = accounts.Permissions.ToLookup(permission => permission.User);
         ILookup<string, TopicPermission> topics = accounts.TopicPermissions.ToLookup(permission => permission.User);
         return TypedResults.Ok(new UserListResponse(
@@ -45,7 +45,7 @@ internal static class UserEndpoints
                 Problem.Of(Reason.BadValue, "the name of the user is not allowed", "use no colons") with { Field = "user" });
         }
 
-        await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfNew);
+        await session.Users.SetAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfNew);
         return TypedResults.Created((string?)null, await ReadAsync(session, user));
     }
 
@@ -53,14 +53,14 @@ internal static class UserEndpoints
     internal static async Task<Ok<UserResponse>> ChangeUserAsync(
         BrokerSession session, string user, JsonBody<SetUserRequest> body)
     {
-        await session.SetUserAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfExists);
+        await session.Users.SetAsync(RoutePaths.UserName(user), ChangesOf(body.Value), UserCondition.IfExists);
         return TypedResults.Ok(await ReadAsync(session, user));
     }
 
     /// <summary>Delete a user with its permissions and tokens.</summary>
     internal static async Task<Ok<EmptyResponse>> DeleteUserAsync(BrokerSession session, string user)
     {
-        await session.DeleteUserAsync(RoutePaths.UserName(user));
+        await session.Users.DeleteAsync(RoutePaths.UserName(user));
         return TypedResults.Ok(new EmptyResponse());
     }
 
@@ -69,15 +69,15 @@ internal static class UserEndpoints
         BrokerSession session, string user, string vhost, JsonBody<SetPermissionRequest> body)
     {
         (string configure, string write, string read) = body.Value;
-        await session.SetPermissionAsync(
-            new Permission(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Id, configure, write, read));
+        await session.Users.SetPermissionAsync(
+            new Permission(RoutePaths.UserName(user), (await session.VirtualHosts.GetAsync(vhost)).Id, configure, write, read));
         return TypedResults.Ok(await ReadAsync(session, user));
     }
 
     /// <summary>Remove the access of a user to a virtual host.</summary>
     internal static async Task<Ok<UserResponse>> DeletePermissionAsync(BrokerSession session, string user, string vhost)
     {
-        await session.DeletePermissionAsync(RoutePaths.UserName(user), (await session.GetVirtualHostAsync(vhost)).Id);
+        await session.Users.DeletePermissionAsync(RoutePaths.UserName(user), (await session.VirtualHosts.GetAsync(vhost)).Id);
         return TypedResults.Ok(await ReadAsync(session, user));
     }
 
@@ -89,7 +89,7 @@ internal static class UserEndpoints
 
     private static async Task<UserResponse> ReadAsync(BrokerSession session, string name)
     {
-        (Accounts accounts, Dictionary<uint, string> hosts) = await session.GetAccountsWithHostsAsync();
+        (Accounts accounts, Dictionary<uint, string> hosts) = await session.Users.GetAccountsWithHostsAsync();
         User user = accounts.FindUser(name) ?? throw new ProblemException(Outcomes.NoSuchUser(name));
         return ResponseOf(
             user, accounts.Permissions.Where(each => each.User == name),

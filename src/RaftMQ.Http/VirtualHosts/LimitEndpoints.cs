@@ -16,7 +16,7 @@ internal static class LimitEndpoints
     /// <summary>Show the limits of a virtual host, and its current usage.</summary>
     internal static async Task<Ok<VirtualHostLimitsResponse>> GetVirtualHostLimitsAsync(BrokerSession session, string vhost)
     {
-        LimitUsage[] limits = await session.GetLimitUsageAsync(await session.GetVirtualHostAsync(vhost));
+        LimitUsage[] limits = await session.VirtualHosts.GetLimitUsageAsync(await session.VirtualHosts.GetAsync(vhost));
         return TypedResults.Ok(new VirtualHostLimitsResponse(vhost, Array.ConvertAll(limits, ResponseOf)));
     }
 
@@ -25,14 +25,14 @@ internal static class LimitEndpoints
         BrokerSession session, string vhost, JsonBody<VirtualHostLimitChanges> body)
     {
         ResourceLimits changes = ChangesOf(body.Value, ResourceRow.OfVirtualHost);
-        await session.ChangeVirtualHostLimitsAsync((await session.GetVirtualHostAsync(vhost)).Id, changes);
+        await session.VirtualHosts.ChangeLimitsAsync((await session.VirtualHosts.GetAsync(vhost)).Id, changes);
         return await GetVirtualHostLimitsAsync(session, vhost);
     }
 
     /// <summary>Show the limits of a user, and the user's current usage.</summary>
     internal static async Task<Ok<UserLimitsResponse>> GetUserLimitsAsync(BrokerSession session, string user)
     {
-        LimitUsage[] limits = await session.GetLimitUsageAsync(RoutePaths.UserName(user));
+        LimitUsage[] limits = await session.Users.GetLimitUsageAsync(RoutePaths.UserName(user));
         return TypedResults.Ok(new UserLimitsResponse(user, Array.ConvertAll(limits, ResponseOf)));
     }
 
@@ -41,7 +41,7 @@ internal static class LimitEndpoints
         BrokerSession session, string user, JsonBody<UserLimitChanges> body)
     {
         var changes = new UserChanges { Limits = ChangesOf(body.Value, ResourceRow.OfUser) };
-        await session.SetUserAsync(RoutePaths.UserName(user), changes, UserCondition.IfExists);
+        await session.Users.SetAsync(RoutePaths.UserName(user), changes, UserCondition.IfExists);
         return await GetUserLimitsAsync(session, user);
     }
 

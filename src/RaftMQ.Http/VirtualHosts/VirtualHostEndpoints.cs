@@ -14,9 +14,10 @@ internal static class VirtualHostEndpoints
     /// <summary>List the virtual hosts that the user may see.</summary>
     internal static async Task<Ok<VirtualHostListResponse>> ListVirtualHostsAsync(BrokerSession session)
     {
-        (VirtualHostInfo Host, long Queues)[] hosts = await session.ListVirtualHostsAsync();
+        (VirtualHostInfo Host, long Queues)[] hosts = await session.VirtualHosts.ListAsync();
         return TypedResults.Ok(new VirtualHostListResponse([.. hosts.Select(each => new VirtualHostResponse(
-            $"{each.Host.Name}", (int)each.Queues, QueueDeclaration.NameOf(session.DefaultQueueTypeOf(each.Host))))]));
+            $"{each.Host.Name}", (int)each.Queues,
+            QueueDeclaration.NameOf(session.VirtualHosts.DefaultQueueTypeOf(each.Host))))]));
     }
 
     /// <summary>Create a virtual host.</summary>
@@ -28,7 +29,7 @@ internal static class VirtualHostEndpoints
         [AllowedValues("classic", "quorum", "stream")] string? defaultQueueType = null)
     {
         var response = new CreateVirtualHostResponse(
-            vhost, await session.CreateVirtualHostAsync(Valid(vhost), QueueDeclaration.TypeNamed(defaultQueueType), key.Text));
+            vhost, await session.VirtualHosts.CreateAsync(Valid(vhost), QueueDeclaration.TypeNamed(defaultQueueType), key.Text));
         return response.Created ? TypedResults.Created((string?)null, response) : TypedResults.Ok(response);
     }
 
@@ -36,7 +37,7 @@ internal static class VirtualHostEndpoints
     /// <param name="ifEmpty">Delete the virtual host only if it has no queues.</param>
     internal static async Task<Ok<DeleteVirtualHostResponse>> DeleteVirtualHostAsync(
         BrokerSession session, string vhost, IdempotencyKey key, bool ifEmpty = false) =>
-        TypedResults.Ok(new DeleteVirtualHostResponse(await session.DeleteVirtualHostAsync(Valid(vhost), ifEmpty, key.Text)));
+        TypedResults.Ok(new DeleteVirtualHostResponse(await session.VirtualHosts.DeleteAsync(Valid(vhost), ifEmpty, key.Text)));
 
     private static string Valid(string name) => QueueName.Of(name).IsValid ? name : throw FieldRule.Refused(
         RoutePaths.VirtualHost, Reason.BadValue, "the name of the virtual host is not allowed",

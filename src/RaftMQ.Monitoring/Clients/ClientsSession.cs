@@ -69,9 +69,9 @@ public sealed class ClientsSession
     /// <summary>Lists the consumers of a queue, and asks their nodes for <see cref="ListedConsumer.Client"/>.</summary>
     public async Task<ListPage<ListedConsumer>> ListNamedConsumersAsync(QueueName queue, int limit)
     {
-        ListPage<ListedConsumer> page = await _session.ListConsumersAsync(queue, limit);
+        ListPage<ListedConsumer> page = await _session.Queues.ListConsumersAsync(queue, limit);
         ClientList clients =
-            await _session.FindQueueAsync(queue) is { } found ? await ListConsumerDetailsAsync(found) : new([], []);
+            await _session.Queues.FindAsync(queue) is { } found ? await ListConsumerDetailsAsync(found) : new([], []);
         ILookup<(uint, uint), string> names = (
             from client in clients.Connections
             from consumer in client.Channels.SelectMany(channel => channel.Consumers)

@@ -23,8 +23,9 @@ public sealed class RequestList
 
     /// <summary>Adds a request. The list keeps no reference to the memory of the operation.</summary>
     /// <param name="epoch">See <see cref="Request.Epoch"/>.</param>
+    /// <param name="key">The idempotency key; empty for none. A request with an epoch has no key.</param>
     /// <exception cref="ArgumentException">A field is outside its limits.</exception>
-    public void Add<T>(in T operation, uint? epoch = null)
+    public void Add<T>(in T operation, uint? epoch = null, ReadOnlySpan<byte> key = default)
         where T : IOperation
     {
         ArgumentOutOfRangeException.ThrowIfEqual(Count, BatchWriter.MaxRequests);
@@ -32,7 +33,7 @@ public sealed class RequestList
         try
         {
             int start = _requests.BeginSized();
-            Request.Write(_requests, operation, key: default, epoch);
+            Request.Write(_requests, operation, key, epoch);
             _requests.EndSized(start);
         }
         catch

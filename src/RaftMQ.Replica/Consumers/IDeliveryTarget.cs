@@ -24,3 +24,13 @@ public interface IDeliveryTarget
     /// <summary>Called when the consumer no longer exists, although its client has not cancelled it.</summary>
     void OnEnded(SubscriptionEnd end);
 }
+
+/// <summary>A session that owns exclusive queues, or holds messages from <c>basic.get</c>.</summary>
+public interface IHoldingSession
+{
+    /// <summary>The id of the session within the run of the node.</summary>
+    uint Id { get; }
+
+    /// <summary>Called on the replica's thread, for the same reasons as <see cref="SubscriptionEnd.Lost"/>.</summary>
+    void OnLost();
+}

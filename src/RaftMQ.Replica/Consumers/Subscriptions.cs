@@ -7,8 +7,9 @@ namespace RaftMQ.Replica.Consumers;
 internal sealed class Subscriptions(ReplicaContext context)
 {
     private readonly Dictionary<ulong, IDeliveryTarget> _targets = new(KeyedHash.ComparerOf<ulong>());
+    private readonly Dictionary<uint, IHoldingSession> _sessions = new(KeyedHash.ComparerOf<uint>());
 
-    public bool Any => _targets.Count > 0;
+    public bool Any => _targets.Count > 0 || _sessions.Count > 0;
 
     /// <summary>
     /// Passes the deliveries of an applied entry to the consumers. The entry may deliver messages to a consumer that the same
@@ -26,6 +27,10 @@ internal sealed class Subscriptions(ReplicaContext context)
             {
                 _targets[Holder.Of(run, consumer.Id)] = consumer;
                 consumer.OnSubscribed(results.Requests[place]);
+            }
+            else if (operation.Request.HoldingSession is { } session && results.Requests[place].Refusal == Refusal.None)
+            {
+                _sessions[session.Id] = session;
             }
 
             place += count;
@@ -48,6 +53,7 @@ internal sealed class Subscriptions(ReplicaContext context)
 
     private void RemoveSession(uint session)
     {
+        _sessions.Remove(session);
         foreach ((ulong id, IDeliveryTarget target) in _targets)
         {
             if (target.Session == session)
@@ -99,7 +105,13 @@ internal sealed class Subscriptions(ReplicaContext context)
             target.OnEnded(SubscriptionEnd.Lost);
         }
 
+        foreach (IHoldingSession session in _sessions.Values)
+        {
+            session.OnLost();
+        }
+
         _targets.Clear();
+        _sessions.Clear();
     }
 
     private ReadOnlyMemory<byte> ContentOf(in Message message) =>

@@ -404,7 +404,7 @@ internal sealed class ClientRequests(
         End(list, new OperationResult(RequestOutcome.Replied, context.Core.Leader?.Node)
         {
             Index = index.Value,
-            Published = isRefused ? replies.ToArray() : [],
+            Published = isRefused || list.Request.WantsEachResult ? replies.ToArray() : [],
         });
     }
 

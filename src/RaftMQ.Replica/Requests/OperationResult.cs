@@ -24,7 +24,8 @@ public readonly record struct OperationResult(RequestOutcome Outcome, NodeId? Le
     public IReadOnlyList<SettleResult> Settled { get; init; } = [];
 
     /// <summary>
-    /// One result for each publish of a transaction or of a list. Empty for a list in which no publish was refused.
+    /// One result for each publish of a transaction or of a list. Empty for a list in which no publish was refused, unless
+    /// <see cref="QueueRequest.WantsEachResult"/>.
     /// </summary>
     public IReadOnlyList<RequestResult> Published { get; init; } = [];
 

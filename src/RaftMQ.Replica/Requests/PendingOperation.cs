@@ -30,10 +30,7 @@ public sealed class PendingOperation(QueueRequest request) : PendingRequest<Oper
     /// <summary>Reserves memory for the messages of a receive request; null for no limit.</summary>
     public IBodyReservation? BodyReservation { get; init; }
 
-    /// <summary>
-    /// The consumer that the request subscribes or cancels. Other requests may also set a consumer, which is then notified if the
-    /// run of this process is lost.
-    /// </summary>
+    /// <summary>The consumer that the request subscribes or cancels.</summary>
     public IDeliveryTarget? Consumer { get; init; }
 
     public override OperationResult Result => _result;

@@ -28,6 +28,12 @@ public readonly record struct QueueRequest
     /// <summary>The number of publishes in a list; 0 for a single request.</summary>
     public int ListCount { get; private init; }
 
+    /// <summary>Whether the result of a list has the result of each publish, even if none was refused.</summary>
+    public bool WantsEachResult { get; init; }
+
+    /// <summary>The session that holds a queue or a message if the request succeeds. It is told if it loses them.</summary>
+    public IHoldingSession? HoldingSession { get; init; }
+
     /// <summary>The maximum number of messages that the request delivers or settles; 1 for other requests.</summary>
     internal int Messages { get; private init; }
 
@@ -59,7 +65,8 @@ public readonly record struct QueueRequest
 
     /// <summary>Creates one request from a list of publishes, which are sent and completed together. Empties the list.</summary>
     /// <param name="publishes">Only <see cref="Publish"/>, at least one.</param>
-    public static QueueRequest Of(RequestList publishes)
+    /// <param name="key">The request key, if the list has only one publish, which was added with this key.</param>
+    public static QueueRequest Of(RequestList publishes, ReadOnlyMemory<byte> key = default)
     {
         ArgumentOutOfRangeException.ThrowIfZero(publishes.Count);
         return new QueueRequest
@@ -68,6 +75,7 @@ public readonly record struct QueueRequest
             Messages = publishes.Count,
             Encoded = publishes.Complete(),
             Kind = OperationKind.Publish,
+            Key = key,
             AddsToQueues = true,
         };
     }

@@ -150,7 +150,6 @@ internal static class MemoryShares
     {
         NodeName = $"{node.Node}",
         MaxNodeChannels = Channels,
-        MaxPublishBytes = node.MaxRequestBytes / 2,
         MaxMemoryBytes = AmqpBytes,
         ConnectionBytes = BufferBytes,
     };

@@ -13,7 +13,8 @@ public sealed class LeaderChangeTests
     public async Task No_connection_closes_and_each_message_is_confirmed_and_delivered_once()
     {
         // The small window makes the publisher wait often.
-        await using TestCluster cluster = await TestCluster.StartAsync(3, limits: options => options with { MaxPublishes = 8 });
+        await using TestCluster cluster =
+            await TestCluster.StartAsync(3, configure: options => options with { MaxRequests = 16 });
         uint leader = cluster.Leader!.Value;
         await using IConnection publisher = await cluster.ConnectAsync(cluster.Nodes.First(node => node != leader));
         await using IConnection receiver = await cluster.ConnectAsync(cluster.Nodes.Last(node => node != leader));

@@ -28,6 +28,8 @@ public sealed class FaultyNode(RaftNode node, TimeProvider clock) : IQueueServic
 
     public TimeProvider Clock => clock;
 
+    public RequestWindow Window => node.Window;
+
     /// <summary>
     /// A status that a test sets stays in force. Only its applied index, limits, users and virtual hosts follow the log.
     /// </summary>

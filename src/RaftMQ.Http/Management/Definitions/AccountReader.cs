@@ -54,7 +54,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         bool mayHash = changes.Password is not null || (former is not null && UserRoutes.HasOwnHash(former));
         var step = new ImportStep(
             isOwn ? ImportStage.OwnUser : ImportStage.Users, item,
-            () => Session.SetUserAsync(item.Name, changes, onPasswordReplaced: WarnOfPassword), IsAlone: mayHash);
+            () => Session.Users.SetAsync(item.Name, changes, onPasswordReplaced: WarnOfPassword), IsAlone: mayHash);
         if (plan.Set(step) && former is null)
         {
             plan.Limits.AddAccount(item, existing);
@@ -70,7 +70,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
 
         // The first change of the built-in guest stores its permissions, which must not overwrite those of the file.
         var step = new ImportStep(
-            ImportStage.Permissions, item, () => Session.SetPermissionAsync(permission with { VirtualHost = host.Id }),
+            ImportStage.Permissions, item, () => Session.Users.SetPermissionAsync(permission with { VirtualHost = host.Id }),
             IsAlone: IsBuiltInGuest(permission.User));
         if (plan.Set(step) && _accounts.FindPermission(permission.User, host.Id) is null)
         {
@@ -83,7 +83,7 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         PlannedHost host = plan.HostOf(item);
         TopicPermission topic = PermissionRoutes.ReadTopic(UserOf(fields), host.Id, fields);
         var step = new ImportStep(
-            ImportStage.TopicPermissions, item, () => Session.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }),
+            ImportStage.TopicPermissions, item, () => Session.Users.SetTopicPermissionAsync(topic with { VirtualHost = host.Id }),
             IsAlone: IsBuiltInGuest(topic.User));
         if (plan.Set(step) && _accounts.FindTopicPermission(topic.User, host.Id, topic.Exchange) is null)
         {
@@ -97,5 +97,5 @@ internal sealed class AccountReader(ImportPlan plan, string? rabbitVersion)
         ? user
         : throw ImportPlan.Invalid("the user does not exist", "add it to the list users, or create it first");
 
-    private bool IsBuiltInGuest(string user) => user == User.Guest && Session.HasBuiltInGuest(_accounts);
+    private bool IsBuiltInGuest(string user) => user == User.Guest && Session.Users.HasBuiltInGuest(_accounts);
 }

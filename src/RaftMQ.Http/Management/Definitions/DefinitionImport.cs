@@ -46,7 +46,8 @@ public static class DefinitionImport
             return ImportNotes.OfUnreadableFile($"it is {JsonKind.Describe(document)}; send {Example}", options);
         }
 
-        var plan = new ImportPlan(session, await session.ReadForImportAsync(), new ManagementFields(document), options);
+        var plan =
+            new ImportPlan(session, await session.VirtualHosts.ReadForImportAsync(), new ManagementFields(document), options);
         plan.Read(virtualHost);
         foreach (IGrouping<ImportStage, ImportStep> stage in plan.Notes.HasProblems || options.DryRun ? [] : plan.Stages)
         {

@@ -21,9 +21,10 @@ internal static class DefinitionRoutes
     {
         BrokerSession session = context.Session();
         bool isWhole = !context.HasHost();
-        Definitions definitions = await session.ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
+        Definitions definitions =
+            await session.VirtualHosts.ExportDefinitionsAsync(isWhole ? null : (await context.HostAsync()).Id);
         await new DefinitionExport(context, definitions, isWhole)
-            .WriteAsync(isWhole ? await session.GetAccountsAsync() : null, context.Service().Version);
+            .WriteAsync(isWhole ? await session.Users.GetAccountsAsync() : null, context.Service().Version);
     }
 
     private static async Task ImportAsync(HttpContext context)

@@ -212,8 +212,8 @@ internal sealed class ImportPlan(BrokerSession session, ImportState state, Manag
 
         Set(new ImportStep(ImportStage.VirtualHosts, item, async () =>
         {
-            await session.SetVirtualHostAsync(host.Name, changes);
-            host.Id = (await session.GetVirtualHostAsync(host.Name)).Id;
+            await session.VirtualHosts.SetAsync(host.Name, changes);
+            host.Id = (await session.VirtualHosts.GetAsync(host.Name)).Id;
         }));
     }
 

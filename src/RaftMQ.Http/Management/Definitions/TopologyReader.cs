@@ -126,7 +126,8 @@ internal sealed class TopologyReader
         if (isNew || (isFirst && !layers.Overrides.IsEmpty && !_leftOut.Contains(item)))
         {
             _plan.Add(new ImportStep(
-                ImportStage.Queues, item, () => _plan.Session.ImportQueueAsync(QueueName.Of(item.Name, host.Id), layers, isNew)));
+                ImportStage.Queues, item,
+                () => _plan.Session.Queues.ImportAsync(QueueName.Of(item.Name, host.Id), layers, isNew)));
         }
     }
 
@@ -144,7 +145,7 @@ internal sealed class TopologyReader
 
         QueueDeclaration declaration = QueueArguments.Read(
             QueueName.Of(item.Name), arguments, (durable, autoDelete, 0),
-            host.DefaultQueueType ?? _plan.Session.DefaultQueueTypeOf(default), out string? fault);
+            host.DefaultQueueType ?? _plan.Session.VirtualHosts.DefaultQueueTypeOf(default), out string? fault);
         if (fault is not null && declaration.Fault() is not null)
         {
             throw ImportPlan.Invalid(fault);
@@ -219,7 +220,7 @@ internal sealed class TopologyReader
         {
             _plan.Limits.Add(item, host, DefinitionSize.Of(name, settings));
             _plan.Add(new ImportStep(
-                ImportStage.Exchanges, item, () => _plan.Session.DeclareExchangeAsync(host.Id, name, settings)));
+                ImportStage.Exchanges, item, () => _plan.Session.Exchanges.DeclareAsync(host.Id, name, settings)));
             return;
         }
 
@@ -308,7 +309,7 @@ internal sealed class TopologyReader
         {
             _plan.Limits.Add(item, host, DefinitionSize.Of(type, binding.RoutingKey, binding.Arguments));
             _plan.Add(new ImportStep(
-                ImportStage.Bindings, item, () => _plan.Session.BindAsync(binding with { VirtualHost = host.Id })));
+                ImportStage.Bindings, item, () => _plan.Session.Exchanges.BindAsync(binding with { VirtualHost = host.Id })));
         }
     }
 

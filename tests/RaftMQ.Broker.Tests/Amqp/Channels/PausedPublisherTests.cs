@@ -160,7 +160,8 @@ public sealed class PausedPublisherTests : ChannelTest
     public async Task A_long_pause_takes_bounded_memory_and_no_log_entries_and_disturbs_no_other_virtual_host()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            limits: options => options with { MaxPublishes = 4, MaxMemoryBytes = 4_000_000, PublishMs = 500 });
+            configure: options => options with { MaxRequests = 8 },
+            limits: options => options with { MaxMemoryBytes = 4_000_000, PublishMs = 500 });
         await cluster.CreateHostAsync("other");
         await cluster.DoAsync(new DeclareQueue(QueueName.Of("a"), QueueSettings.Default));
         await cluster.DoAsync(new ChangeVirtualHostLimits(0, ResourceLimits.None.With(Resource.Messages, 0)));
@@ -220,7 +221,7 @@ public sealed class PausedPublisherTests : ChannelTest
     }
 
     [CiFact]
-    public async Task An_overloaded_node_pauses_a_publisher_and_keeps_its_order()
+    public async Task A_node_at_its_request_limit_slows_a_publisher_down_and_keeps_its_order()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with { MaxRequests = 3 });
         await using IConnection connection = await cluster.ConnectAsync();
@@ -230,12 +231,12 @@ public sealed class PausedPublisherTests : ChannelTest
         connection.ConnectionBlockedAsync += (_, _) => Task.FromResult(wasBlocked = true);
 
         int sent = 0;
-        while (!Volatile.Read(ref wasBlocked) && sent < 20_000)
+        while (sent < 2_000)
         {
             await channel.BasicPublishAsync("", "a", Encoding.UTF8.GetBytes($"{++sent}".PadRight(2_000)));
         }
 
-        (await channel.MessageCountAsync("a"), wasBlocked).ShouldBe(((uint)sent, true));
+        (await channel.MessageCountAsync("a"), wasBlocked).ShouldBe(((uint)sent, false));
         var consumer = new AsyncEventingBasicConsumer(channel);
         consumer.ReceivedAsync += (_, message) =>
         {

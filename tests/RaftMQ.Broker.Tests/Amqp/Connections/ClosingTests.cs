@@ -301,7 +301,7 @@ public sealed class ClosingTests
     [InlineData(true)]
     public async Task An_acknowledgement_does_not_overtake_the_publishes_before_it(bool isFollowedByMethod)
     {
-        await using TestCluster cluster = await TestCluster.StartAsync(limits: options => options with { MaxPublishes = 1 });
+        await using TestCluster cluster = await TestCluster.StartAsync(configure: options => options with { MaxRequests = 3 });
         using var worker = new RawConnection(cluster);
         FrameWriter frames = RawClient.WithChannel();
         frames.Add(1, AmqpMethod.QueueDeclare, (ushort)0, "a", (byte)0, default(FieldTable));

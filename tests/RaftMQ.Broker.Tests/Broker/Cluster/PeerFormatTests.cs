@@ -41,6 +41,7 @@ public sealed class PeerFormatTests
     [InlineData("""clients {"query":{"depth":0,"search":"bill","limit":100},"from":null}""", "total")]
     [InlineData("totals [0]", "churn")]
     [InlineData("""count {"key":{"resource":1,"virtualHost":0,"user":"anna"}}""", "use")]
+    [InlineData("""reply-address {"routingKey":"amq.rabbitmq.reply-to.1.AB"}""", "exists")]
     [InlineData("""close {"id":"1-5-0","reason":"enough","channel":2}""", "isClosed")]
     [InlineData("""change {"kind":"replace","node":4,"client":"d:1","peer":"d:2","replaces":3}""", "outcome")]
     public async Task The_requests_of_version_1_are_understood(string request, string fieldOfReply)

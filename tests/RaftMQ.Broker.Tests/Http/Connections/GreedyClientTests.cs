@@ -62,14 +62,14 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (TimeSpan work, TimeSpan rest, long ended) = (TimeSpan.FromMilliseconds(200), TimeSpan.Zero, 0);
 
         // Each filter runs once in its scan, for the binding of "jobs" to the default exchange.
-        await session.FindBindingAsync(0, _ =>
+        await session.Exchanges.FindBindingAsync(0, _ =>
         {
             long began = Stopwatch.GetTimestamp();
             SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(began) >= work);
             ended = Stopwatch.GetTimestamp();
             return true;
         });
-        await session.FindBindingAsync(0, _ =>
+        await session.Exchanges.FindBindingAsync(0, _ =>
         {
             rest = Stopwatch.GetElapsedTime(ended);
             return true;
@@ -128,18 +128,20 @@ public sealed class GreedyClientTests : IAsyncDisposable
         (_node.Http.Node.Pause, int before) = (commit.Task, _node.Http.Node.Submitted.Count);
         const string Path = "/v1/queues/jobs/messages?confirm=none";
         string list = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "" }, 1_000) });
-        for (int i = 0; i < 4; i++)
+        for (int i = 0; i < 7; i++)
         {
             await _node.As("eve").Post(Path, list);
         }
 
-        Task<Reply> fifth = _node.As("eve").Post(Path, list);
-        await UntilAsync(() => Task.FromResult(_node.Http.Api.Bodies.LargeBytes > 0));
+        // 1,000 messages are four lists. One client may have 7,373 messages in flight, so only the first list of these enters.
+        Task<Reply> eighth = _node.As("eve").Post(Path, list);
+        await UntilAsync(() => Task.FromResult(_node.Http.Node.Submitted.Count - before == 29));
 
-        (await _node.As("bob").Post(Path, list)).Status.ShouldBe(202);
-        (_node.Http.Node.Submitted.Count - before).ShouldBe(5_000);
+        string shorter = JsonSerializer.Serialize(new { messages = Enumerable.Repeat(new { body = "" }, 700) });
+        (await _node.As("bob").Post(Path, shorter)).Status.ShouldBe(202);
+        (_node.Http.Node.Submitted.Count - before, eighth.IsCompleted).ShouldBe((32, false));
         commit.SetResult();
-        (await fifth).Status.ShouldBe(202);
+        (await eighth).Status.ShouldBe(202);
     }
 
     [Fact]

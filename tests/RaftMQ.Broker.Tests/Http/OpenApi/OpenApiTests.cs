@@ -50,7 +50,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     public void The_bounds_of_the_records_are_those_of_the_engine()
     {
         FieldBounds.MaxDelayMs.ShouldBe(EngineLimits.MaxDelayMs);
-        FieldBounds.MaxListLength.ShouldBe(BrokerSession.MaxTransactionParts);
+        FieldBounds.MaxListLength.ShouldBe(MessageSession.MaxTransactionParts);
     }
 
     [Fact]

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using RaftMQ.Contracts;
 using RaftMQ.Queues;
+using RaftMQ.Replica.Requests;
+using RaftMQ.Testing;
 using RaftMQ.Testing.Http;
 
 namespace RaftMQ.Http.Tests.Queues;
@@ -148,11 +150,50 @@ public sealed class QueueRequestTests
         service.Node.Pause = started.Task;
         int before = service.Node.Submitted.Count;
 
-        // Without confirmation, the response is sent when the list has to wait for the first time.
-        await service.Post(Jobs + "/messages?confirm=none", """{"messages":[{"body":"a"},{"body":"b"}]}""");
+        // Each message is too large to share a request with the other.
+        var messages = Enumerable.Repeat(new { body = new string('x', 20_000) }, 2);
+        Task<Reply> published = service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { messages }));
+        await Eventually.TrueAsync(() => service.Node.Submitted.Count > before, () => "nothing is submitted");
+        await service.Get("/healthz/live");
 
         service.Node.Submitted.Count.ShouldBe(before + 1, "requests that wait together for the start may change their order");
         started.SetResult();
+        (await published).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_long_list_is_a_few_requests_and_each_message_has_its_own_result()
+    {
+        await using Service service = await Service.StartAsync(EngineLimits.Default);
+        await service.Put(Jobs, """{"maxMessages":400,"deduplicationWindowMs":60000}""");
+        var messages = Enumerable.Range(0, 1_000).Select(i => new { body = $"{i}", deduplicationId = $"{i / 2}" });
+        int before = service.Node.Submitted.Count;
+
+        Reply reply = await service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { messages }));
+
+        (reply.Reason, service.Node.Submitted.Count - before).ShouldBe(("partly-done", 4));
+        JsonElement[] results = [.. reply.Json.GetProperty("messages").EnumerateArray()];
+        results[..800].Select(result => result.GetProperty("duplicate").GetBoolean())
+            .ShouldBe(Enumerable.Range(0, 800).Select(i => i % 2 == 1));
+        results[800..].Select(result => $"{result.GetProperty("error").GetProperty("code")}")
+            .ShouldBe(Enumerable.Repeat("queue-full", 200));
+        (await service.Post(Jobs + "/receive", """{"maxMessages":1000}""")).Json.GetProperty("messages").EnumerateArray()
+            .Select(message => ($"{message.GetProperty("body")}", $"{message.GetProperty("id")}"))
+            .ShouldBe(Enumerable.Range(0, 400).Select(i => ($"{2 * i}", $"{results[2 * i].GetProperty("id")}")));
+        service.Node.Window.InFlight.ShouldBe((0, 0));
+    }
+
+    [Fact]
+    public async Task The_rest_of_a_list_does_not_wait_again_for_a_missing_leader()
+    {
+        await using Service service = await Service.StartAsync();
+        service.Node.Prescribed = new OperationResult(RequestOutcome.NoLeader, null);
+        var messages = Enumerable.Repeat(new { body = "" }, 1_000);
+
+        Reply reply = await service.Post(Jobs + "/messages", JsonSerializer.Serialize(new { messages }));
+
+        (reply.Reason, reply.Json.GetProperty("messages").GetArrayLength(), service.Node.Refused)
+            .ShouldBe(("no-leader", 1_000, 1));
     }
 
     [Fact]

@@ -1,26 +1,17 @@
 namespace RaftMQ.Broker;
 
-public sealed partial class BrokerSession
+/// <summary>The users, their permissions and their tokens, as one client may use them.</summary>
+public sealed class UserSession(BrokerSession session)
 {
     /// <summary>Whether this node has the built-in guest, and lets it log in from at least one address.</summary>
     public bool HasBuiltInGuest(Accounts accounts) =>
-        _broker.Options.Guest is GuestAccess.Loopback or GuestAccess.Anywhere && !accounts.HasHadGuest;
-
-    /// <summary>
-    /// Requires the role admin, and lets the session do everything from now on, whatever happens to its user. This is for one
-    /// request that takes many steps: an import may change the password, the tags or the permissions of the importing user.
-    /// </summary>
-    public async Task KeepAdminRightsAsync()
-    {
-        await Caller.RequireAsync(UserRole.Admin, Aborted);
-        Caller = new Caller(_broker, Caller.Login with { KeepsAdminRights = true }, Caller.Address);
-    }
+        session.Broker.Options.Guest is GuestAccess.Loopback or GuestAccess.Anywhere && !accounts.HasHadGuest;
 
     /// <summary>All users, permissions and tokens. Needs the role admin.</summary>
     public async Task<Accounts> GetAccountsAsync()
     {
-        await Caller.RequireAsync(UserRole.Admin, Aborted);
-        return await _broker.Accounts.ReadAsync(Aborted);
+        await session.Caller.RequireAsync(UserRole.Admin, session.Aborted);
+        return await session.Broker.Accounts.ReadAsync(session.Aborted);
     }
 
     /// <summary>
@@ -30,7 +21,7 @@ public sealed partial class BrokerSession
     public async Task<(Accounts Accounts, Dictionary<uint, string> Hosts)> GetAccountsWithHostsAsync()
     {
         await GetAccountsAsync();
-        return await ScanAsync(
+        return await session.ScanAsync(
             state => (state.Accounts, state.VirtualHosts().ToDictionary(host => host.Id, host => $"{host.Name}")),
             isLarge: false);
     }
@@ -40,11 +31,11 @@ public sealed partial class BrokerSession
     /// password is accepted, the audit log records that.
     /// </summary>
     /// <returns>Whether the user is new.</returns>
-    public async Task<bool> SetUserAsync(
+    public async Task<bool> SetAsync(
         string name, UserChanges changes, UserCondition condition = UserCondition.Always, Action? onPasswordReplaced = null)
     {
         // Hashing is expensive, so check the permission first.
-        await Caller.RequireAsync(UserRole.Admin, Aborted);
+        await session.Caller.RequireAsync(UserRole.Admin, session.Aborted);
         UserRules.RequirePassword(changes);
 
         // A client cannot see that the built-in guest is stored first, so "creating" the guest must not fail.
@@ -63,10 +54,10 @@ public sealed partial class BrokerSession
             return false;
         }
 
-        bool isNew = (await ExecuteAsync(set, name)).Reply.Declared.IsNew;
+        bool isNew = (await session.ExecuteAsync(set, name)).Reply.Declared.IsNew;
         if (set.PasswordHash is not null && changes.Password?.Length is > 0 and < UserRules.MinPasswordLength)
         {
-            _broker.Audit.RecordShortPassword(name);
+            session.Broker.Audit.RecordShortPassword(name);
         }
 
         if (set.PasswordHash is not null && former is not null && !replacesGuest)
@@ -78,9 +69,9 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Deletes a user with its permissions and tokens. The built-in guest does not come back.</summary>
-    public async Task DeleteUserAsync(string name)
+    public async Task DeleteAsync(string name)
     {
-        if (name == User.Guest && Caller.Login.User == name
+        if (name == User.Guest && session.Caller.Login.User == name
             && !(await GetAccountsAsync()).Users.Any(user => user.Role == UserRole.Admin && user.Name != name))
         {
             throw new ProblemException(Problem.Of(
@@ -88,7 +79,7 @@ public sealed partial class BrokerSession
         }
 
         await GetAccountsToChangeAsync(name);
-        await ExecuteAsync(new DeleteUser(name), name);
+        await session.ExecuteAsync(new DeleteUser(name), name);
     }
 
     /// <summary>Sets what a user may do in a virtual host. A pattern that is not a valid regular expression is refused.</summary>
@@ -103,14 +94,14 @@ public sealed partial class BrokerSession
         }
 
         return (await GetAccountsToChangeAsync(user)).FindPermission(user, host) != permission
-            && (await ExecuteAsync(new SetPermission(permission), user)).Reply.Declared.IsNew;
+            && (await session.ExecuteAsync(new SetPermission(permission), user)).Reply.Declared.IsNew;
     }
 
     /// <summary>Removes a user's access to a virtual host.</summary>
     public async Task DeletePermissionAsync(string user, uint virtualHost)
     {
         await GetAccountsToChangeAsync(user);
-        await ExecuteAsync(new DeletePermission(user, virtualHost), user);
+        await session.ExecuteAsync(new DeletePermission(user, virtualHost), user);
     }
 
     /// <summary>Sets the routing keys that a user may use with a topic exchange.</summary>
@@ -121,7 +112,7 @@ public sealed partial class BrokerSession
         (string user, uint host, string exchange, string write, string read) = permission;
         TopicPermission? former = (await GetAccountsToChangeAsync(user)).FindTopicPermission(user, host, exchange);
         return (former?.Write, former?.Read) != (write, read)
-            && (await ExecuteAsync(new SetTopicPermission(permission), user)).Reply.Declared.IsNew;
+            && (await session.ExecuteAsync(new SetTopicPermission(permission), user)).Reply.Declared.IsNew;
     }
 
     /// <summary>Removes the topic permission of a user for an exchange, or for all exchanges if the name is null.</summary>
@@ -131,38 +122,39 @@ public sealed partial class BrokerSession
     /// <summary>Creates a token with which a program logs in as a user. The cluster stores only the hash of its text.</summary>
     public async Task<(Token Stored, string Text)> CreateTokenAsync(string user, string description, TimeSpan lifetime)
     {
-        (Token token, string text) = TokenText.Create(user, _broker.Clock.GetUtcNow() + lifetime, description);
+        (Token token, string text) = TokenText.Create(user, session.Broker.Clock.GetUtcNow() + lifetime, description);
         await ChangeAccountsAsync(new AddToken(token), user);
         return (token, text);
     }
 
     /// <summary>The tokens that have not expired. The cluster keeps the others until it needs their space.</summary>
     public async Task<IEnumerable<Token>> ListTokensAsync() =>
-        (await GetAccountsAsync()).Tokens.Where(token => token.ExpiresMs > _broker.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+        (await GetAccountsAsync()).Tokens.Where(token => token.ExpiresMs > session.Clock.GetUtcNow().ToUnixTimeMilliseconds());
 
     /// <summary>Revokes a token. Connections that have logged in with the token are closed within a second.</summary>
     public Task RevokeTokenAsync(string id) => ChangeAccountsAsync(new DeleteToken(id), "");
 
     /// <summary>Creates a token that is valid for 12 hours, so that a browser need not keep the password (decision 25).</summary>
     /// <returns>Null unless the client has logged in with a password. So a token cannot renew itself.</returns>
-    public async Task<string?> CreateLoginTokenAsync() => (await _broker.LoginTokens.CreateAsync(Caller, Aborted))?.Text;
+    public async Task<string?> CreateLoginTokenAsync() =>
+        (await session.Broker.LoginTokens.CreateAsync(session.Caller, session.Aborted))?.Text;
 
     /// <summary>Revokes the client's own token, if <see cref="CreateLoginTokenAsync"/> has created it.</summary>
-    public Task RevokeLoginTokenAsync() => _broker.LoginTokens.RevokeAsync(Caller, Aborted);
+    public Task RevokeLoginTokenAsync() => session.Broker.LoginTokens.RevokeAsync(session.Caller, session.Aborted);
 
     /// <summary>
     /// The limits of one user, or of all users if <paramref name="user"/> is null. A user without a role sees only its own
     /// limits.
     /// </summary>
-    public async Task<(string User, ResourceLimits Limits)[]> ListUserLimitsAsync(string? user)
+    public async Task<(string User, ResourceLimits Limits)[]> ListLimitsAsync(string? user)
     {
-        string? only = user ?? (Caller.Role >= UserRole.Monitor ? null : Caller.Login.User);
-        if (only != Caller.Login.User)
+        string? only = user ?? (session.Caller.Role >= UserRole.Monitor ? null : session.Caller.Login.User);
+        if (only != session.Caller.Login.User)
         {
-            await Caller.RequireAsync(UserRole.Monitor, Aborted);
+            await session.Caller.RequireAsync(UserRole.Monitor, session.Aborted);
         }
 
-        Accounts accounts = await _broker.Accounts.ReadAsync(Aborted);
+        Accounts accounts = await session.Broker.Accounts.ReadAsync(session.Aborted);
         return only is not null && only != Login.Guest.User && accounts.FindUser(only) is null
             ? throw new ProblemException(Outcomes.NoSuchUser(only))
             : [.. accounts.Users.Where(each => each.Name == (only ?? each.Name)).Select(each => (each.Name, each.Limits))];
@@ -171,11 +163,11 @@ public sealed partial class BrokerSession
     /// <summary>Each limit of a user, with its usage in the whole cluster.</summary>
     public async Task<LimitUsage[]> GetLimitUsageAsync(string user)
     {
-        ResourceLimits limits = await ListUserLimitsAsync(user) is [var found] ? found.Limits
+        ResourceLimits limits = await ListLimitsAsync(user) is [var found] ? found.Limits
             : throw new ProblemException(Outcomes.NoSuchUser(user));
         return await Task.WhenAll(ResourceRow.OfUser.Select(async row =>
         {
-            ClientUse use = await _broker.Clients.Counts.InClusterAsync(new ClientKey(row.Resource, 0, user));
+            ClientUse use = await session.Broker.Clients.Counts.InClusterAsync(new ClientKey(row.Resource, 0, user));
             return new LimitUsage(row.LimitName, use.OfUser, limits[row.Resource], null);
         }));
     }
@@ -193,18 +185,18 @@ public sealed partial class BrokerSession
         }
 
         // The tag comes last. Until then the guest needs no permissions, so its connections stay open.
-        string hash = await _broker.Passwords.HashAsync(User.Guest, Aborted);
+        string hash = await session.Broker.Passwords.HashAsync(User.Guest, session.Aborted);
         var store = new SetUser(user, UserCondition.IfNew) { Role = UserRole.Admin, PasswordHash = hash };
         Explain unlessRaced = (in result) =>
-            result.Reply.Refusal is Refusal.UserExists or Refusal.NoSuchVirtualHost ? null : Usual(user)(result);
-        if ((await ExecuteAsync(store, unlessRaced)).Reply.Declared.IsNew)
+            result.Reply.Refusal is Refusal.UserExists or Refusal.NoSuchVirtualHost ? null : session.Usual(user)(result);
+        if ((await session.ExecuteAsync(store, unlessRaced)).Reply.Declared.IsNew)
         {
-            foreach ((VirtualHostInfo host, _) in await ListVirtualHostsAsync(isForResponse: false))
+            foreach ((VirtualHostInfo host, _) in await session.VirtualHosts.ListAsync(isForResponse: false))
             {
-                await ExecuteAsync(new SetPermission(UserRules.Everything(user, host.Id)), unlessRaced);
+                await session.ExecuteAsync(new SetPermission(UserRules.Everything(user, host.Id)), unlessRaced);
             }
 
-            await ExecuteAsync(new SetUser(user, UserCondition.IfExists) { Tags = UserRules.Administrator }, user);
+            await session.ExecuteAsync(new SetUser(user, UserCondition.IfExists) { Tags = UserRules.Administrator }, user);
         }
 
         return await GetAccountsAsync();
@@ -216,13 +208,13 @@ public sealed partial class BrokerSession
         string stored = former?.PasswordHash ?? "";
         if (changes.Password is { Length: > 0 } password)
         {
-            return PasswordHash.IsValid(stored) && await _broker.Passwords.VerifyAsync(former, password) ? null
-                : await _broker.Passwords.HashAsync(password, Aborted);
+            return PasswordHash.IsValid(stored) && await session.Broker.Passwords.VerifyAsync(former, password) ? null
+                : await session.Broker.Passwords.HashAsync(password, session.Aborted);
         }
 
         string? hash = changes.Password ?? changes.PasswordHash;
         bool isSame = hash is null || hash == former?.PasswordHash
-            || (RabbitMqHash.Parse(hash) is { } weak && await Passwords.ReplacesAsync(stored, weak, Aborted));
+            || (RabbitMqHash.Parse(hash) is { } weak && await Passwords.ReplacesAsync(stored, weak, session.Aborted));
         return isSame ? null : hash;
     }
 
@@ -230,8 +222,8 @@ public sealed partial class BrokerSession
         where T : IOperation
     {
         // This read creates the first administrator, if nobody has logged in with a password yet.
-        await _broker.Accounts.ReadAsync(Aborted);
-        return await ExecuteAsync(operation, user);
+        await session.Broker.Accounts.ReadAsync(session.Aborted);
+        return await session.ExecuteAsync(operation, user);
     }
 }
 

@@ -1,53 +1,57 @@
 namespace RaftMQ.Broker;
 
-public sealed partial class BrokerSession
+/// <summary>The exchanges and bindings, as one client may use them.</summary>
+public sealed class ExchangeSession(BrokerSession session)
 {
     /// <summary>Creates an exchange, or confirms that it exists with these settings.</summary>
     /// <returns>Whether the exchange is new.</returns>
-    public async Task<bool> DeclareExchangeAsync(
+    public async Task<bool> DeclareAsync(
         uint virtualHost, Utf8Text name, ExchangeSettings settings, string? key = null) =>
-        (await ExecuteAsync(new DeclareExchange(virtualHost, name, settings), OfExchange(name), key))
+        (await session.ExecuteAsync(new DeclareExchange(virtualHost, name, settings), session.OfExchange(name), key))
             .Reply.Declared.IsNew;
 
     /// <summary>Deletes an exchange with its bindings.</summary>
     /// <param name="ifUnused">Refuses to delete an exchange that is the source of a binding.</param>
     /// <param name="deletesMessages">See <see cref="DeleteExchange.DeletesMessages"/>.</param>
     /// <returns>The number of deleted bindings.</returns>
-    public async Task<int> DeleteExchangeAsync(
+    public async Task<int> DeleteAsync(
         uint virtualHost, Utf8Text name, bool ifUnused, string? key = null, bool deletesMessages = false)
     {
         var delete = new DeleteExchange(virtualHost, name) { IfUnused = ifUnused, DeletesMessages = deletesMessages };
-        return (await ExecuteAsync(delete, OfExchange(name), key)).Reply.ExchangeDeleted.Bindings;
+        return (await session.ExecuteAsync(delete, session.OfExchange(name), key)).Reply.ExchangeDeleted.Bindings;
     }
 
     /// <summary>An exchange; null if it does not exist, and for the default exchange.</summary>
-    public async Task<ExchangeInfo?> FindExchangeAsync(uint virtualHost, Utf8Text name)
+    public async Task<ExchangeInfo?> FindAsync(uint virtualHost, Utf8Text name)
     {
-        await RequireVisibleAsync(virtualHost);
-        return await ReadAsync(state => state.FindExchange(virtualHost, name));
+        await session.RequireVisibleAsync(virtualHost);
+        return await session.ReadAsync(state => state.FindExchange(virtualHost, name));
     }
 
     /// <summary>The queues that a message would reach. Whoever may see the bindings may ask.</summary>
     /// <param name="properties">The properties of the message, in AMQP's encoding.</param>
     public async Task<QueueName[]> FindRouteAsync(uint virtualHost, Utf8Text exchange, Utf8Text routingKey, byte[] properties)
     {
-        await RequireVisibleAsync(virtualHost);
+        await session.RequireVisibleAsync(virtualHost);
         (QueueName[] queues, Refusal refusal) =
-            await ScanAsync(state => state.FindRoute(virtualHost, exchange, routingKey, properties));
-        return refusal == Refusal.None ? queues
-            : refusal == Refusal.NoSuchExchange ? throw new ProblemException(Outcomes.NoSuchExchange($"{exchange}"))
-            : throw Refused(new RequestResult { Refusal = refusal, Limit = Limits.MaxWorkPerRequest }, default);
+            await session.ScanAsync(state => state.FindRoute(virtualHost, exchange, routingKey, properties));
+        return refusal switch
+        {
+            Refusal.None => queues,
+            Refusal.NoSuchExchange => throw new ProblemException(Outcomes.NoSuchExchange($"{exchange}")),
+            _ => throw Outcomes.Refused(new() { Refusal = refusal, Limit = session.Limits.MaxWorkPerRequest }, default),
+        };
     }
 
     /// <summary>The exchanges of a virtual host; null means all visible virtual hosts. Omits the default exchange.</summary>
-    public Task<ExchangeInfo[]> ListExchangesAsync(uint? virtualHost) =>
-        ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);
+    public Task<ExchangeInfo[]> ListAsync(uint? virtualHost) =>
+        session.ListAsync(virtualHost, state => state.Exchanges(), exchange => exchange.VirtualHost);
 
     /// <summary>One page of the exchanges of a virtual host. The default exchange is left out.</summary>
-    public async Task<ListPage<ExchangeInfo>> ListExchangesAsync(uint virtualHost, PageQuery query)
+    public async Task<ListPage<ExchangeInfo>> ListAsync(uint virtualHost, PageQuery query)
     {
-        await RequireVisibleAsync(virtualHost);
-        return await ScanAsync(state => query.Select(
+        await session.RequireVisibleAsync(virtualHost);
+        return await session.ScanAsync(state => query.Select(
             state.Exchanges().Where(exchange => exchange.VirtualHost == virtualHost), each => each.Name.Bytes, each => each));
     }
 
@@ -56,34 +60,34 @@ public sealed partial class BrokerSession
     {
         if (BindingArguments.HasInvalidMatch(binding))
         {
-            await RequireVisibleAsync(binding.VirtualHost);
-            if (await ReadAsync(state => BindingArguments.IsRefused(state, binding)))
+            await session.RequireVisibleAsync(binding.VirtualHost);
+            if (await session.ReadAsync(state => BindingArguments.IsRefused(state, binding)))
             {
                 throw new ProblemException(Problem.Of(Reason.BadValue, BindingArguments.InvalidMatch));
             }
         }
 
-        RequestResult reply = (await ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
+        RequestResult reply = (await session.ExecuteAsync(OperationOf(binding, removes: false), OfBinding(binding), key)).Reply;
         return new BindResult(reply.Changed.Id, reply.Changed.HasEffect);
     }
 
     /// <summary>Removes a binding. A missing binding is not an error if its source and its target exist.</summary>
     public async Task UnbindAsync(Binding binding) =>
-        await ExecuteAsync(OperationOf(binding, removes: true), OfBinding(binding));
+        await session.ExecuteAsync(OperationOf(binding, removes: true), OfBinding(binding));
 
     /// <summary>
     /// Removes the binding with an id. An unknown id is refused, unless the idempotency key shows that this request is a retry.
     /// </summary>
     public async Task UnbindAsync(uint virtualHost, uint id, string? key = null)
     {
-        await RequireVisibleAsync(virtualHost);
+        await session.RequireVisibleAsync(virtualHost);
 
         // The stored idempotency key includes the binding's id. This is the only way to recognize a retry: the first request has
         // deleted the binding, so the operation cannot be built again and compared with the first request.
-        byte[] clientKey = StoredKeyOf(key);
+        byte[] clientKey = session.StoredKeyOf(key);
         byte[] combined = [.. clientKey, .. Encoding.ASCII.GetBytes($" binding {virtualHost} {id}")];
         byte[] storedKey = key is null ? [] : SHA256.HashData(combined);
-        (BindingInfo? found, bool isRetry, bool isReused) = await ScanAsync(
+        (BindingInfo? found, bool isRetry, bool isReused) = await session.ScanAsync(
             state => (
                 state.Bindings().FirstOrDefault(binding => binding.Id == id && binding.VirtualHost == virtualHost),
                 state.HasRequestKey(storedKey),
@@ -97,7 +101,8 @@ public sealed partial class BrokerSession
         if (found is not null)
         {
             var binding = Binding.Of(found);
-            Accept(await SubmitAsync(Encode(OperationOf(binding, removes: true), storedKey), Aborted), OfBinding(binding));
+            QueueRequest unbind = session.Encode(OperationOf(binding, removes: true), storedKey);
+            session.Accept(await session.SubmitAsync(unbind, session.Aborted), OfBinding(binding));
         }
     }
 
@@ -106,14 +111,14 @@ public sealed partial class BrokerSession
     /// <param name="includeImplicit">Adds each queue's binding to the default exchange, with the id 0.</param>
     public Task<BindingInfo[]> ListBindingsAsync(
         uint? virtualHost, Func<BindingInfo, bool> filter, bool includeImplicit = false) =>
-        ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
+        session.ListAsync(virtualHost, state => BindingsOf(state, includeImplicit).Where(filter), binding => binding.VirtualHost);
 
     /// <summary>The first binding that matches a filter, or null. Bindings to the default exchange are included.</summary>
     /// <param name="filter">Runs on the replica's thread, so it must be fast.</param>
     public async Task<BindingInfo?> FindBindingAsync(uint virtualHost, Func<BindingInfo, bool> filter)
     {
-        await RequireVisibleAsync(virtualHost);
-        return await ScanAsync(
+        await session.RequireVisibleAsync(virtualHost);
+        return await session.ScanAsync(
             state => BindingsOf(state, includeImplicit: true)
                 .FirstOrDefault(each => each.VirtualHost == virtualHost && filter(each)),
             isLarge: false);
@@ -131,16 +136,19 @@ public sealed partial class BrokerSession
             ToExchange = binding.ToExchange,
             Arguments = binding.Arguments,
             Removes = removes,
-            Session = binding.ToExchange ? 0 : Id,
+            Session = binding.ToExchange ? 0 : session.OwnerId,
         };
 
-    private Explain OfBinding(Binding binding) => (in result) =>
-        result.Reply.Refusal != Refusal.NoSuchExchange ? Usual($"{binding.Target}")(result)
-        : !binding.ToExchange ? Outcomes.NoSuchExchange($"{binding.Exchange}")
-        : new Problem(Reason.NoSuchExchange, $"\"{binding.Exchange}\" or \"{binding.Target}\"")
-        {
-            Advice = "create the missing one with PUT /v1/exchanges/NAME",
-        };
+    private Explain OfBinding(Binding binding) => (in result) => result.Reply.Refusal switch
+    {
+        Refusal.NoSuchExchange when binding.ToExchange =>
+            new Problem(Reason.NoSuchExchange, $"\"{binding.Exchange}\" or \"{binding.Target}\"")
+            {
+                Advice = "create the missing one with PUT /v1/exchanges/NAME",
+            },
+        Refusal.NoSuchExchange => Outcomes.NoSuchExchange($"{binding.Exchange}"),
+        _ => session.Usual($"{binding.Target}")(result),
+    };
 }
 
 /// <summary>Routes messages from an exchange to a queue, or to another exchange.</summary>

@@ -1,9 +1,11 @@
 namespace RaftMQ.Broker;
 
-// Looking at messages without receiving them, and changing single messages. Each method needs the read permission. As for any
-// exclusive queue, the engine refuses changes. Only the declaring user and administrators may look at its messages.
-// A name with QueueName.IsOfExchange stands for the messages that wait in a delayed exchange.
-public sealed partial class BrokerSession
+/// <summary>
+/// Looks at messages without receiving them, and changes single messages. Each method needs the read permission. The engine
+/// refuses changes in an exclusive queue, and only its user and administrators may look at its messages. A name with
+/// <see cref="QueueName.IsOfExchange"/> stands for the messages that wait in a delayed exchange.
+/// </summary>
+public sealed class BrowsingSession(BrokerSession session)
 {
     /// <summary>The most bytes of messages that one read loads. A single message may be larger.</summary>
     public const int MaxPeekBytes = 1024 * 1024;
@@ -17,10 +19,16 @@ public sealed partial class BrokerSession
 
     /// <summary>Reads one message, in any state.</summary>
     /// <exception cref="ProblemException">The queue does not have the message.</exception>
-    public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle) =>
-        await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is [var found] ? found
-            : throw (queue.IsOfExchange ? new ProblemException(NoSuchWaitingMessage)
-                : Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue));
+    public async Task<PeekedMessage> PeekAsync(QueueName queue, MessageHandle handle)
+    {
+        if (await LoadAsync(queue, engine => engine.FindMessage(queue, handle) is { } stored ? [stored] : []) is [var found])
+        {
+            return found;
+        }
+
+        throw queue.IsOfExchange ? new ProblemException(NoSuchWaitingMessage)
+            : Outcomes.Refused(new RequestResult { Refusal = Refusal.NoSuchMessage }, queue);
+    }
 
     /// <summary>Finds a text in the first 5,000 messages or 32 MiB of a state; see <see cref="PeekedMessage.Has"/>.</summary>
     /// <returns>The first matches, and the number of examined messages.</returns>
@@ -28,8 +36,8 @@ public sealed partial class BrokerSession
         QueueName queue, MessageState state, string text, int maxMessages)
     {
         // Choose the messages first, so that none is skipped when consumers take messages between two pages.
-        await Caller.RequireReadAsync(queue, Aborted);
-        (QueueInfo? info, StoredMessage[] all) = await ScanAsync(engine => (
+        await session.Caller.RequireReadAsync(queue, session.Aborted);
+        (QueueInfo? info, StoredMessage[] all) = await session.ScanAsync(engine => (
             engine.FindQueue(queue), UpTo(MaxSearchedBytes, engine.Messages(queue, state).Take(MaxSearchedMessages))));
         uint queueId = RequireBrowsable(queue, info).Id;
         (List<PeekedMessage> found, int searched, long bytes) = ([], 0, 0);
@@ -56,10 +64,11 @@ public sealed partial class BrokerSession
     }
 
     /// <summary>Deletes, redrives or moves one message. A move also needs the permission to publish to its target.</summary>
-    public async Task ChangeMessageAsync(
+    public async Task ChangeAsync(
         QueueName queue, MessageHandle handle, MessageAction action, string? key, Utf8Text target = default) =>
-        await ExecuteAsync(
-            new ChangeMessage(queue, handle, action, target), queue.IsOfExchange ? OfDelayQueue(queue) : Usual($"{queue}"), key);
+        await session.ExecuteAsync(
+            new ChangeMessage(queue, handle, action, target),
+            queue.IsOfExchange ? OfDelayQueue(queue) : session.Usual($"{queue}"), key);
 
     private static Problem NoSuchWaitingMessage =>
         new(Reason.NoSuchMessage) { Advice = "it may have been due; look at the exchange again" };
@@ -81,7 +90,7 @@ public sealed partial class BrokerSession
     {
         Refusal.NoSuchQueue => NoSuchDelayQueue(name),
         Refusal.NoSuchMessage => NoSuchWaitingMessage,
-        _ => Usual($"{name}")(result),
+        _ => session.Usual($"{name}")(result),
     };
 
     private static string? WhyParked(StoredMessage stored) => stored.State != MessageState.Parked ? null
@@ -101,8 +110,8 @@ public sealed partial class BrokerSession
     private QueueInfo RequireBrowsable(QueueName queue, QueueInfo? info) => info switch
     {
         null => throw new ProblemException(queue.IsOfExchange ? NoSuchDelayQueue(queue) : Outcomes.NoSuchQueue($"{queue}")),
-        { Owner: not 0 } when info.OwningUser != UserTag && Caller.Role != UserRole.Admin => throw new ProblemException(
-            Problem.Of(
+        { Owner: not 0 } when info.OwningUser != session.UserTag && session.Caller.Role != UserRole.Admin =>
+            throw new ProblemException(Problem.Of(
                 Reason.NotPermitted, $"\"{queue}\" is an exclusive queue of another user",
                 "only this user and administrators may see its messages")),
         _ => info,
@@ -110,13 +119,13 @@ public sealed partial class BrokerSession
 
     private async Task<PeekedMessage[]> LoadAsync(QueueName queue, Func<QueueEngine, StoredMessage[]> find, bool blocks = false)
     {
-        await Caller.RequireReadAsync(queue, Aborted);
+        await session.Caller.RequireReadAsync(queue, session.Aborted);
         QueueInfo? seen = null;
         StoredMessage[] found = [];
         bool[] haveGroups = [];
         BlockingMessage[]? blocking = null;
-        IReadOnlyList<ReceivedMessage> messages =
-            await ScanAsync(Find, isLarge: true, timed => Node.ReadMessagesAsync(timed, isLocal: true, Aborted));
+        IReadOnlyList<ReceivedMessage> messages = await session.ScanAsync(
+            Find, isLarge: true, timed => session.Node.ReadMessagesAsync(timed, isLocal: true, session.Aborted));
         RequireBrowsable(queue, seen);
         return [.. messages.Select((message, place) => new PeekedMessage(
             message, found[place], haveGroups[place] ? MessageGroup.NameOf(message.Content) : null,

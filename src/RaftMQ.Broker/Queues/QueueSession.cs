@@ -2,25 +2,19 @@ using RaftMQ.Queues.Settings;
 
 namespace RaftMQ.Broker;
 
-public sealed partial class BrokerSession
+/// <summary>The queues, as one client may use them.</summary>
+public sealed class QueueSession(BrokerSession session)
 {
-    /// <summary>
-    /// How long an open session retries the declaration of a queue that is exclusive to another connection. A client that has
-    /// reconnected declares its exclusive queues again, and the cluster may not know yet that the old connection is lost.
-    /// </summary>
-    private const int LockedMs = 2_000;
-    private const int LockedRetryMs = 50;
-
     /// <summary>Creates a queue with the presets, or confirms that it exists with this type and these values.</summary>
     /// <param name="type">Null accepts an existing classic or quorum queue, and gives a new queue the default type.</param>
     /// <returns>Whether the queue is new.</returns>
-    public async Task<bool> CreateQueueAsync(QueueName queue, QueueType? type, SettingChanges overrides, string? key = null)
+    public async Task<bool> CreateAsync(QueueName queue, QueueType? type, SettingChanges overrides, string? key = null)
     {
-        (QueueDeclaration declaration, SettingLayers layers) = await ReadAsync(state =>
+        (QueueDeclaration declaration, SettingLayers layers) = await session.ReadAsync(state =>
         {
             QueueType? current = state.FindQueue(queue) is { Settings.IsStream: false } found ? found.Settings.Type : null;
-            var wanted = QueueDeclaration.WithPresets(
-                type ?? current ?? DefaultQueueTypeOf(state.VirtualHosts().Find(queue.VirtualHost) ?? default));
+            VirtualHostInfo host = state.VirtualHosts().Find(queue.VirtualHost) ?? default;
+            var wanted = QueueDeclaration.WithPresets(type ?? current ?? session.VirtualHosts.DefaultQueueTypeOf(host));
             return (wanted, state.LayersOf(queue, wanted));
         });
         if (declaration.Type == layers.Declaration.Type)
@@ -29,43 +23,149 @@ public sealed partial class BrokerSession
         }
 
         var declare = new DeclareQueue(queue, declaration) { Overrides = overrides };
-        return (await ExecuteAsync(declare, Explained, key)).Reply.Declared.IsNew;
+        return (await session.ExecuteAsync(declare, Explained, key)).Reply.Declared.IsNew;
 
         Problem? Explained(in OperationResult result) =>
             result.Reply.Refusal == Refusal.SettingsDiffer && declaration.Type != layers.Declaration.Type
                 ? Outcomes.OtherType($"{queue}", layers.Declaration.Type)
-                : Usual($"{queue}")(result);
+                : session.Usual($"{queue}")(result);
     }
 
     /// <summary>Creates a queue with the presets, which must be new and cannot be a stream.</summary>
     public async Task CreateTopicAsync(QueueName queue, string? key)
     {
-        QueueType type = DefaultQueueTypeOf(await RefreshedVirtualHostAsync());
+        QueueType type = session.VirtualHosts.DefaultQueueTypeOf(await session.VirtualHosts.RefreshedAsync());
         var declaration = QueueDeclaration.WithPresets(type == QueueType.Stream ? QueueType.Classic : type);
-        await ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = true }, $"{queue}", key);
+        await session.ExecuteAsync(new DeclareQueue(queue, declaration) { MustBeNew = true }, $"{queue}", key);
     }
 
     /// <summary>Creates a queue of a definitions file with its overrides. An existing queue gets only the overrides.</summary>
-    public async Task ImportQueueAsync(QueueName queue, SettingLayers layers, bool isNew) =>
-        await (isNew ? ExecuteAsync(new DeclareQueue(queue, layers.Declaration) { Overrides = layers.Overrides }, $"{queue}")
-            : ExecuteAsync(new ChangeQueue(queue, layers.Overrides), $"{queue}"));
+    public async Task ImportAsync(QueueName queue, SettingLayers layers, bool isNew) => await (isNew
+        ? session.ExecuteAsync(new DeclareQueue(queue, layers.Declaration) { Overrides = layers.Overrides }, $"{queue}")
+        : session.ExecuteAsync(new ChangeQueue(queue, layers.Overrides), $"{queue}"));
 
     /// <summary>Declares a queue by RabbitMQ's rules, with RabbitMQ's error texts.</summary>
     /// <param name="host">The virtual host. Its default queue type applies if the arguments name no type.</param>
-    /// <param name="exclusive">Whether the queue belongs to this open session, and ends with it.</param>
-    /// <param name="isServerNamed">Whether the protocol has chosen the name. A server-named queue must be classic.</param>
     /// <returns>Whether the queue is new.</returns>
-    public async Task<bool> DeclareQueueAsync(
-        VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete, bool exclusive = false,
-        bool isServerNamed = false)
+    public Task<bool> DeclareAsync(VirtualHostInfo host, Utf8Text name, FieldTable arguments, bool durable, bool autoDelete) =>
+        DeclareAsync(
+            host, name, arguments, (durable, autoDelete, Owner: 0), isServerNamed: false,
+            (declare, explain) => session.ExecuteAsync(declare, explain));
+
+    /// <summary>Checks that no other connection owns a queue, and counts as a use of the queue.</summary>
+    public async Task TouchAsync(QueueName queue) =>
+        await session.ExecuteAsync(new ChangeQueue(queue, new SettingChanges(), session.OwnerId), $"{queue}");
+
+    /// <summary>Sets overrides of a queue, unless one of them cannot act.</summary>
+    /// <returns>The effective settings. They differ from the overrides only where an operator policy caps a limit.</returns>
+    public async Task<QueueSettings> OverrideAsync(QueueName queue, SettingChanges overrides, string? key = null)
     {
-        var queue = new QueueName(name.Bytes, host.Id);
-        uint owner = exclusive ? Id : 0;
+        SettingLayers? layers = await session.ReadAsync(state => state.FindQueue(queue)?.Layers);
+        QueueSettings settings = layers is null ? overrides.ApplyTo(QueueSettings.Default) : RequireEffect(layers, overrides);
+        await session.ExecuteAsync(new ChangeQueue(queue, overrides, session.OwnerId), $"{queue}", key);
+        return settings;
+    }
+
+    /// <summary>Removes overrides of a queue. A setting without an override stays as it is.</summary>
+    public async Task RemoveOverridesAsync(QueueName queue, QueueSetting[] settings, string? key = null) =>
+        await session.ExecuteAsync(
+            new ChangeQueue(queue, new SettingChanges(), session.OwnerId) { Removed = settings }, $"{queue}", key);
+
+    /// <summary>Deletes a queue with its messages, and cancels its consumers.</summary>
+    /// <returns>The number of deleted messages.</returns>
+    public async Task<long> DeleteAsync(QueueName queue, DeleteQueueOptions options, string? key = null)
+    {
+        var delete = new DeleteQueue(queue, session.OwnerId)
+        {
+            IfEmpty = options.IfEmpty,
+            IfUnused = options.IfUnused,
+            IgnoresDelivered = options.IgnoresDelivered,
+        };
+        return (await session.ExecuteAsync(delete, $"{queue}", key)).Reply.QueueDeleted.Messages;
+    }
+
+    /// <summary>Deletes the messages that are in a queue now and that no consumer holds.</summary>
+    /// <returns>The number of deleted messages.</returns>
+    public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
+        queue, key, last => new PurgeQueue(queue, session.OwnerId)
+        {
+            QueueId = last.QueueId,
+            Below = last.ContinueBelow,
+            IncludesParked = includeParked,
+        });
+
+    /// <summary>Stops or resumes the deliveries of a queue. Needs the configure permission.</summary>
+    public async Task PauseAsync(QueueName queue, bool isPaused, string? key = null) =>
+        await session.ExecuteAsync(new PauseQueue(queue, isPaused), $"{queue}", key);
+
+    /// <summary>Makes the parked messages of a queue ready again.</summary>
+    /// <param name="toSource">Whether to send the queue's dead letters back to their source queues instead.</param>
+    /// <returns>The number of moved messages.</returns>
+    public Task<long> RedriveAsync(QueueName queue, bool toSource, string? key = null) => ExecuteInStepsAsync(
+        queue, key, last => new RedriveQueue(queue, session.OwnerId)
+        {
+            ToSource = toSource,
+            QueueId = last.QueueId,
+            Below = last.ContinueBelow,
+            From = last.ContinueFrom,
+        });
+
+    /// <summary>The settings and counts of a queue; null if the queue does not exist.</summary>
+    public async Task<QueueInfo?> FindAsync(QueueName queue) => (await FindWithStatisticsAsync(queue))?.Queue;
+
+    /// <summary>A queue and its statistics; null if the queue does not exist.</summary>
+    public async Task<QueueWithStatistics?> FindWithStatisticsAsync(QueueName queue)
+    {
+        await session.RequireVisibleAsync(queue.VirtualHost);
+        return await session.ReadAsync(state => state.FindQueue(queue) is { } found ? WithStatistics(state, found) : null);
+    }
+
+    /// <summary>All queues of a virtual host; null means all virtual hosts that the client may see.</summary>
+    public Task<QueueWithStatistics[]> ListAsync(uint? virtualHost) => session.ListAsync(
+        virtualHost, state => state.Queues().Select(queue => WithStatistics(state, queue)), each => each.Queue.Name.VirtualHost);
+
+    /// <summary>The names of the queues of a virtual host, the oldest queue first.</summary>
+    public Task<QueueName[]> ListNamesAsync(uint virtualHost) =>
+        session.ListAsync(virtualHost, state => state.QueueNames(), name => name.VirtualHost);
+
+    /// <summary>One page of the queues of a virtual host.</summary>
+    /// <param name="sortKey">The count to sort by; null to sort by name. Queues with equal counts are sorted by name.</param>
+    public async Task<ListPage<QueueInfo>> ListAsync(
+        uint virtualHost, PageQuery query, Func<MessageCounts, long>? sortKey = null)
+    {
+        await session.RequireVisibleAsync(virtualHost);
+        return await session.ScanAsync(state => query.Select(
+            state.QueueNames().Where(name => name.VirtualHost == virtualHost),
+            name => name.Utf8,
+            name => state.FindQueue(name)!,
+            sortKey is null ? null : name => sortKey(state.CountsOf(name)!.Value)));
+    }
+
+    /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>
+    public async Task<ListPage<ListedConsumer>> ListConsumersAsync(QueueName queue, int limit)
+    {
+        await session.RequireVisibleAsync(queue.VirtualHost);
+        ListPage<ListedConsumer>? page = await session.ScanAsync(state => state.FindQueue(queue) is not { } found ? null
+            : new ListPage<ListedConsumer>(
+                [
+                    .. state.ConsumersOf(queue).Take(limit)
+                        .Select(consumer => new ListedConsumer(consumer, state.FindRun(Holder.RunOf(consumer.Id))?.Node ?? 0)),
+                ],
+                found.Consumers));
+        return page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+    }
+
+    /// <param name="execute">Executes the declaration, perhaps with retries.</param>
+    internal async Task<bool> DeclareAsync(
+        VirtualHostInfo host, Utf8Text name, FieldTable arguments, (bool Durable, bool AutoDelete, uint Owner) flags,
+        bool isServerNamed, Func<DeclareQueue, Explain, ValueTask<OperationResult>> execute)
+    {
+        (var queue, uint owner) = (new QueueName(name.Bytes, host.Id), flags.Owner);
         QueueDeclaration declaration =
-            QueueArguments.Read(queue, arguments, (durable, autoDelete, owner), DefaultQueueTypeOf(host), out string? fault);
+            QueueArguments.Read(queue, arguments, flags, session.VirtualHosts.DefaultQueueTypeOf(host), out string? fault);
         var declare = new DeclareQueue(queue, declaration, owner)
         {
-            OwningUser = owner == 0 ? 0 : UserTag,
+            OwningUser = owner == 0 ? 0 : session.UserTag,
             MustExist = fault is not null,
         };
         if (isServerNamed && declaration.Type != QueueType.Classic)
@@ -76,11 +176,11 @@ public sealed partial class BrokerSession
 
         try
         {
-            return (await DeclareWithRetryAsync(declare, InWordsOfRabbitMq)).Reply.Declared.IsNew;
+            return (await execute(declare, InWordsOfRabbitMq)).Reply.Declared.IsNew;
         }
         catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.SettingsDiffer)
         {
-            QueueInfo? found = await ReadAsync(state => state.FindQueue(queue));
+            QueueInfo? found = await session.ReadAsync(state => state.FindQueue(queue));
             string? difference = found is null ? null : QueueArguments.Inequivalence(found, declare.Declaration, $"{host.Name}");
             throw difference is null ? refused : new ProblemException(Problem.Of(Reason.BadValue, difference));
         }
@@ -88,110 +188,7 @@ public sealed partial class BrokerSession
         Problem? InWordsOfRabbitMq(in OperationResult result) =>
             result.Reply.Refusal == Refusal.NoSuchQueue ? Problem.Of(Reason.BadValue, fault!)
             : Outcomes.QueueLimitText(result.Reply, $"{name}", $"{host.Name}") is { } text ? Problem.Of(Reason.LimitReached, text)
-            : Usual($"{name}")(result);
-    }
-
-    /// <summary>Checks that no other connection owns a queue, and counts as a use of the queue.</summary>
-    public async Task TouchQueueAsync(QueueName queue) =>
-        await ExecuteAsync(new ChangeQueue(queue, new SettingChanges(), Id), $"{queue}");
-
-    /// <summary>Sets overrides of a queue, unless one of them cannot act.</summary>
-    /// <returns>The effective settings. They differ from the overrides only where an operator policy caps a limit.</returns>
-    public async Task<QueueSettings> OverrideAsync(QueueName queue, SettingChanges overrides, string? key = null)
-    {
-        SettingLayers? layers = await ReadAsync(state => state.FindQueue(queue)?.Layers);
-        QueueSettings settings = layers is null ? overrides.ApplyTo(QueueSettings.Default) : RequireEffect(layers, overrides);
-        await ExecuteAsync(new ChangeQueue(queue, overrides, Id), $"{queue}", key);
-        return settings;
-    }
-
-    /// <summary>Removes overrides of a queue. A setting without an override stays as it is.</summary>
-    public async Task RemoveOverridesAsync(QueueName queue, QueueSetting[] settings, string? key = null) =>
-        await ExecuteAsync(new ChangeQueue(queue, new SettingChanges(), Id) { Removed = settings }, $"{queue}", key);
-
-    /// <summary>Deletes a queue with its messages, and cancels its consumers.</summary>
-    /// <returns>The number of deleted messages.</returns>
-    public async Task<long> DeleteQueueAsync(QueueName queue, DeleteQueueOptions options, string? key = null)
-    {
-        var delete = new DeleteQueue(queue, Id)
-        {
-            IfEmpty = options.IfEmpty,
-            IfUnused = options.IfUnused,
-            IgnoresDelivered = options.IgnoresDelivered,
-        };
-        await (_deadLetters?.WaitAsync(queue) ?? Task.CompletedTask);
-        return (await ExecuteAsync(delete, $"{queue}", key)).Reply.QueueDeleted.Messages;
-    }
-
-    /// <summary>Deletes the messages that are in a queue now and that no consumer holds.</summary>
-    /// <returns>The number of deleted messages.</returns>
-    public Task<long> PurgeAsync(QueueName queue, bool includeParked, string? key = null) => ExecuteInStepsAsync(
-        queue, key, last => new PurgeQueue(queue, Id)
-        {
-            QueueId = last.QueueId,
-            Below = last.ContinueBelow,
-            IncludesParked = includeParked,
-        });
-
-    /// <summary>Stops or resumes the deliveries of a queue. Needs the configure permission.</summary>
-    public async Task PauseAsync(QueueName queue, bool isPaused, string? key = null) =>
-        await ExecuteAsync(new PauseQueue(queue, isPaused), $"{queue}", key);
-
-    /// <summary>Makes the parked messages of a queue ready again.</summary>
-    /// <param name="toSource">Whether to send the queue's dead letters back to their source queues instead.</param>
-    /// <returns>The number of moved messages.</returns>
-    public Task<long> RedriveAsync(QueueName queue, bool toSource, string? key = null) => ExecuteInStepsAsync(
-        queue, key, last => new RedriveQueue(queue, Id)
-        {
-            ToSource = toSource,
-            QueueId = last.QueueId,
-            Below = last.ContinueBelow,
-            From = last.ContinueFrom,
-        });
-
-    /// <summary>The settings and counts of a queue; null if the queue does not exist.</summary>
-    public async Task<QueueInfo?> FindQueueAsync(QueueName queue) => (await FindQueueWithStatisticsAsync(queue))?.Queue;
-
-    /// <summary>A queue and its statistics; null if the queue does not exist.</summary>
-    public async Task<QueueWithStatistics?> FindQueueWithStatisticsAsync(QueueName queue)
-    {
-        await RequireVisibleAsync(queue.VirtualHost);
-        return await ReadAsync(state => state.FindQueue(queue) is { } found ? WithStatistics(state, found) : null);
-    }
-
-    /// <summary>All queues of a virtual host; null means all virtual hosts that the client may see.</summary>
-    public Task<QueueWithStatistics[]> ListQueuesAsync(uint? virtualHost) => ListAsync(
-        virtualHost, state => state.Queues().Select(queue => WithStatistics(state, queue)), each => each.Queue.Name.VirtualHost);
-
-    /// <summary>The names of the queues of a virtual host, the oldest queue first.</summary>
-    public Task<QueueName[]> ListQueueNamesAsync(uint virtualHost) =>
-        ListAsync(virtualHost, state => state.QueueNames(), name => name.VirtualHost);
-
-    /// <summary>One page of the queues of a virtual host.</summary>
-    /// <param name="sortKey">The count to sort by; null to sort by name. Queues with equal counts are sorted by name.</param>
-    public async Task<ListPage<QueueInfo>> ListQueuesAsync(
-        uint virtualHost, PageQuery query, Func<MessageCounts, long>? sortKey = null)
-    {
-        await RequireVisibleAsync(virtualHost);
-        return await ScanAsync(state => query.Select(
-            state.QueueNames().Where(name => name.VirtualHost == virtualHost),
-            name => name.Utf8,
-            name => state.FindQueue(name)!,
-            sortKey is null ? null : name => sortKey(state.CountsOf(name)!.Value)));
-    }
-
-    /// <summary>Lists the consumers of a queue on all nodes, up to <paramref name="limit"/>.</summary>
-    public async Task<ListPage<ListedConsumer>> ListConsumersAsync(QueueName queue, int limit)
-    {
-        await RequireVisibleAsync(queue.VirtualHost);
-        ListPage<ListedConsumer>? page = await ScanAsync(state => state.FindQueue(queue) is not { } found ? null
-            : new ListPage<ListedConsumer>(
-                [
-                    .. state.ConsumersOf(queue).Take(limit)
-                        .Select(consumer => new ListedConsumer(consumer, state.FindRun(Holder.RunOf(consumer.Id))?.Node ?? 0)),
-                ],
-                found.Consumers));
-        return page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"));
+            : session.Usual($"{name}")(result);
     }
 
     /// <summary>Refuses new overrides that cannot act, and returns the effective settings with them.</summary>
@@ -203,35 +200,6 @@ public sealed partial class BrokerSession
     private static QueueWithStatistics WithStatistics(QueueEngine state, QueueInfo queue) =>
         new(queue, state.StatisticsOf(queue.Id)!.Value);
 
-    private async ValueTask<OperationResult> DeclareWithRetryAsync(DeclareQueue declare, Explain explain)
-    {
-        SessionWatch? watch = declare.Owner == 0 ? null : new SessionWatch(this);
-        long until = Clock.NowMs() + LockedMs;
-        Problem? denied = null;
-        while (true)
-        {
-            try
-            {
-                return await ExecuteAsync(declare, Explained, consumer: watch);
-            }
-            catch (ProblemException refused) when (
-                IsOpen && refused.Problem.Refusal == Refusal.Locked && Clock.NowMs() < until)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(LockedRetryMs), Clock, Aborted);
-            }
-            catch (ProblemException refused) when (
-                IsOpen && refused.Problem.IsAccessDenied && declare is { MustExist: false, Settings.DeadLetters: not null })
-            {
-                // RabbitMQ needs the permissions for the dead-letter exchange only when it creates the queue. So try again with a
-                // declaration that only confirms an existing queue.
-                (declare, denied) = (declare with { MustExist = true }, refused.Problem);
-            }
-        }
-
-        Problem? Explained(in OperationResult result) =>
-            denied is not null && result.Reply.Refusal == Refusal.NoSuchQueue ? denied : explain(result);
-    }
-
     /// <summary>
     /// Executes an operation on many messages in several steps. Each step is one log entry and handles a bounded number of
     /// messages, so that other clients do not wait long.
@@ -241,16 +209,15 @@ public sealed partial class BrokerSession
         where T : IOperation
     {
         // The first step decides which messages are affected. So only the first step needs the idempotency key.
-        Purged last = (await ExecuteAsync(next(default), $"{queue}", key)).Reply.Purged;
+        Purged last = (await session.ExecuteAsync(next(default), $"{queue}", key)).Reply.Purged;
         long messages = last.Messages;
         while (!last.IsComplete)
         {
-            OperationResult result = await SubmitAsync(Encode(next(last)), Aborted);
-            if (ProblemOf(result, Usual($"{queue}")) is { } problem)
+            OperationResult result = await session.SubmitAsync(session.Encode(next(last)), session.Aborted);
+            if (session.ProblemOf(result, session.Usual($"{queue}")) is { } problem)
             {
                 string done = Plural.Of(messages, "message is", "messages are");
-                throw new ProblemException(IsOpen ? problem
-                    : new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Refusal = problem.Refusal });
+                throw new ProblemException(new Problem(Reason.PartlyDone, $"{done} done; {problem.Text}") { Cause = problem });
             }
 
             last = result.Reply.Purged;

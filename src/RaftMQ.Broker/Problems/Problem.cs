@@ -37,8 +37,8 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>The invalid field of the request, if any.</summary>
     public string? Field { get; init; }
 
-    /// <summary>Why the queue engine has refused the request; <see cref="Refusal.None"/> for all other problems.</summary>
-    public Refusal Refusal { get; init; }
+    /// <summary>For <see cref="Reason.PartlyDone"/>: the problem that has stopped the request, if any.</summary>
+    public Problem? Cause { get; init; }
 
     /// <summary>
     /// Whether the problem is that the node could not read the state that it needs to check a login or a permission.
@@ -71,6 +71,9 @@ public sealed record Problem(Reason Reason, string? What = null)
     /// <summary>The details of this case and the advice, as sentences.</summary>
     public string Detail =>
         string.Join(' ', new[] { What, AdviceWithNames }.OfType<string>().Select(part => $"{Capitalised(part)}."));
+
+    /// <summary>Why the queue engine has refused the request. Protocols see only the <see cref="Reason"/>.</summary>
+    internal Refusal Refusal { get; init; }
 
     /// <summary>The advice, with the placeholder <c>{queue}</c> or <c>{exchange}</c> replaced by the actual name.</summary>
     private string? AdviceWithNames

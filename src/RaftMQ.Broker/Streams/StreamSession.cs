@@ -2,48 +2,52 @@ using System.Collections.Immutable;
 
 namespace RaftMQ.Broker;
 
-// Reading streams. A reader sees what its own node has applied. Applied entries are committed, so a node may be late, but it is
-// never wrong.
-public sealed partial class BrokerSession
+/// <summary>
+/// Reads streams for one client. A reader sees what its own node has applied. Applied entries are committed, so a node may be
+/// late, but it is never wrong.
+/// </summary>
+public sealed class StreamSession(BrokerSession session)
 {
     /// <summary>Limits the reads of this connection's cursors, so that many cursors do not starve other connections.</summary>
     private Turns? _pageReads;
 
     /// <summary>Reads messages of a stream, at most 1 MiB or one larger message. Needs the read permission.</summary>
     /// <exception cref="ProblemException">The queue is no stream, or the start is not in this stream.</exception>
-    public async Task<StreamMessages> ReadStreamAsync(QueueName queue, ReadOptions options)
+    public async Task<StreamMessages> ReadAsync(QueueName queue, ReadOptions options)
     {
-        await Caller.RequireReadAsync(queue, Aborted);
+        await session.Caller.RequireReadAsync(queue, session.Aborted);
         (uint id, long? stored, long start, long end, OffsetGaps gaps) = await QueryStreamAsync(queue, (state, stream) => (
             stream.Id, StoredIn(stream, options.Reader),
-            options.Start.OffsetIn(stream, stream.NextOffset, NowMsOf(state), state.Calendar), stream.NextOffset, stream.Gaps));
+            options.Start.OffsetIn(stream, stream.NextOffset, session.NowMsOf(state), state.Calendar),
+            stream.NextOffset, stream.Gaps));
         RequireSameStream(queue, id, stored is null ? options.StreamId : null);
         long offset = stored ?? start;
         if (offset > end)
         {
-            throw Refused(new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = end }, queue);
+            throw Outcomes.Refused(new RequestResult { Refusal = Refusal.OffsetAfterEnd, Limit = end }, queue);
         }
 
         if (gaps.CountBetween(offset, end) == 0 && options.WaitMs > 0)
         {
-            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(Aborted, options.StopWaiting);
-            RequestOutcome outcome = await Node.WaitForAppendAsync(id, end, options.WaitMs, waiting.Token);
+            using var waiting = CancellationTokenSource.CreateLinkedTokenSource(session.Aborted, options.StopWaiting);
+            RequestOutcome outcome = await session.Node.WaitForAppendAsync(id, end, options.WaitMs, waiting.Token);
             outcome = options.StopWaiting.IsCancellationRequested ? RequestOutcome.Stopping : outcome;
-            Accept(new OperationResult(outcome, Node.Status.Leader), Usual($"{queue}"));
+            session.Accept(new OperationResult(outcome, session.Node.Status.Leader), session.Usual($"{queue}"));
 
             // The permission may have ended during the wait.
-            await Caller.RequireReadAsync(queue, Aborted);
+            await session.Caller.RequireReadAsync(queue, session.Aborted);
         }
 
-        await _connection.ReserveResponseAsync();
+        await session.Connection.ReserveResponseAsync();
         StreamPage? page = null;
-        IReadOnlyList<ReceivedMessage> messages = ValueOf(await Node.ReadMessagesAsync(
-            state => (page = StreamPage.Read(state, id, offset, options.MaxMessages))?.Deliveries ?? [], isLocal: true, Aborted));
+        IReadOnlyList<ReceivedMessage> messages = session.ValueOf(await session.Node.ReadMessagesAsync(
+            state => (page = StreamPage.Read(state, id, offset, options.MaxMessages))?.Deliveries ?? [],
+            isLocal: true, session.Aborted));
         long skipped = (page ?? throw new ProblemException(Outcomes.NoSuchQueue($"{queue}"))).Skipped;
 
         // A client without a name that starts at 0 only asks for everything.
-        _broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
-        MessageSpans.RecordDeliveries(queue, messages, _connection.Protocol);
+        session.Broker.StreamGaps.Record(id, offset == 0 && options.Reader is null ? 0 : skipped);
+        MessageSpans.RecordDeliveries(queue, messages, session.Connection.Protocol);
         return new StreamMessages(messages, new StreamPosition(page.Next, id), skipped);
     }
 
@@ -51,7 +55,7 @@ public sealed partial class BrokerSession
     public async Task<(ImmutableSortedDictionary<Utf8Text, long> ByReader, Func<long, long> LagOf)> ListOffsetsAsync(
         QueueName queue)
     {
-        await RequireVisibleAsync(queue.VirtualHost);
+        await session.RequireVisibleAsync(queue.VirtualHost);
         (ImmutableSortedDictionary<Utf8Text, long> byReader, long end, OffsetGaps gaps) =
             await QueryStreamAsync(queue, (_, stream) => (stream.StoredOffsets, stream.NextOffset, stream.Gaps));
         return (byReader, offset => gaps.CountBetween(offset, end));
@@ -64,7 +68,7 @@ public sealed partial class BrokerSession
     {
         try
         {
-            await ExecuteAsync(new StoreOffset(queue, reader, offset) { QueueId = streamId ?? 0 }, $"{queue}", key);
+            await session.ExecuteAsync(new StoreOffset(queue, reader, offset) { QueueId = streamId ?? 0 }, $"{queue}", key);
         }
         catch (ProblemException refused) when (refused.Problem.Refusal == Refusal.NoSuchQueue && streamId is not null)
         {
@@ -78,23 +82,23 @@ public sealed partial class BrokerSession
     /// nothing if it fails before its first acknowledgement. The engine refuses a start after the end.
     /// </summary>
     internal async Task<StreamCursor> OpenCursorAsync(
-        QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
+        IConnectedClient client, QueueName queue, Subscribed subscribed, StreamArguments arguments, Prefetch prefetch)
     {
-        (long? stored, long start) = ValueOf(await Node.ReadLocalAsync(Locate, Aborted))
-            ?? throw Refused(new RequestResult { Refusal = Refusal.NoSuchQueue }, queue);
+        (long? stored, long start) = session.ValueOf(await session.Node.ReadLocalAsync(Locate, session.Aborted))
+            ?? throw Outcomes.Refused(new RequestResult { Refusal = Refusal.NoSuchQueue }, queue);
         StoreOffset? store = arguments.Reader is not { } reader ? null
             : new StoreOffset(queue, reader, stored ?? start) { QueueId = subscribed.QueueId };
         if (store is { } first && stored is null)
         {
-            await ExecuteAsync(first, $"{queue}");
+            await session.ExecuteAsync(first, $"{queue}");
         }
 
-        return new StreamCursor(this, subscribed.QueueId, stored ?? start, prefetch, store);
+        return new StreamCursor(session, client, subscribed.QueueId, stored ?? start, prefetch, store);
 
         (long?, long)? Locate(QueueEngine state) => state.FindStream(subscribed.QueueId) is not { } stream ? null : (
             StoredIn(stream, arguments.Reader),
             Math.Max(
-                arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, NowMsOf(state), state.Calendar),
+                arguments.Start.OffsetIn(stream, subscribed.NextOffset!.Value, session.NowMsOf(state), state.Calendar),
                 stream.FirstOffset));
     }
 
@@ -106,16 +110,16 @@ public sealed partial class BrokerSession
     internal async Task<StreamPage?> ReadPageAsync(
         uint stream, long offset, int maxMessages, StreamArguments arguments, CancellationToken stopped)
     {
-        (StreamPage? page, string user) = (null, Caller.Login.User);
+        (StreamPage? page, string user) = (null, session.Caller.Login.User);
         Turns ofConnection = LazyInitializer.EnsureInitialized(ref _pageReads, () => new Turns(places: 4, placesOfUser: 4));
         while (true)
         {
             using (await ofConnection.TakeAsync(user, stopped))
-            using (await _broker.StreamReads.TakeAsync(user, stopped))
+            using (await session.Broker.StreamReads.TakeAsync(user, stopped))
             {
-                if (await TryReadMessagesAsync(FindToFilter, stopped) is { } loaded)
+                if (await session.TryReadMessagesAsync(FindToFilter, stopped) is { } loaded)
                 {
-                    _broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
+                    session.Broker.StreamGaps.Record(stream, page?.Skipped ?? 0);
                     return page is null || !arguments.HasFilter ? page : page with
                     {
                         Deliveries = [.. loaded.Where(each => arguments.Matches(each.Content)).Select(each => each.Delivery)],
@@ -123,7 +127,7 @@ public sealed partial class BrokerSession
                 }
             }
 
-            await Task.Delay(_retryInterval, Clock, stopped);
+            await Task.Delay(BrokerSession.RetryInterval, session.Clock, stopped);
         }
 
         Delivery[] FindToFilter(QueueEngine state)
@@ -136,9 +140,9 @@ public sealed partial class BrokerSession
     /// <summary>Waits until a cursor at the end of a stream should read again.</summary>
     internal async Task WaitForAppendAsync(uint stream, long end, CancellationToken stopped)
     {
-        if (await Node.WaitForAppendAsync(stream, end, int.MaxValue, stopped) != RequestOutcome.Replied)
+        if (await session.Node.WaitForAppendAsync(stream, end, int.MaxValue, stopped) != RequestOutcome.Replied)
         {
-            await Task.Delay(_retryInterval, Clock, stopped);
+            await Task.Delay(BrokerSession.RetryInterval, session.Clock, stopped);
         }
     }
 
@@ -153,19 +157,13 @@ public sealed partial class BrokerSession
     private static long? StoredIn(StreamView stream, Utf8Text? reader) =>
         reader is { } name && stream.StoredOffsets.TryGetValue(name, out long offset) ? offset : null;
 
-    private static ProblemException Refused(in RequestResult reply, QueueName queue) =>
-        new(Outcomes.ProblemOf(reply, $"{queue}")! with { Refusal = reply.Refusal });
-
-    /// <summary>The current log time. The time of the engine stands still while the cluster is idle.</summary>
-    private long NowMsOf(QueueEngine state) => Node.Status.LogTimeMs ?? state.LastTimeMs;
-
     private async Task<T> QueryStreamAsync<T>(QueueName queue, Func<QueueEngine, StreamView, T> query)
         where T : struct
     {
-        (T value, Refusal refusal) = await ReadAsync(state => state.FindStream(queue) is { } stream
+        (T value, Refusal refusal) = await session.ReadAsync(state => state.FindStream(queue) is { } stream
             ? (query(state, stream), Refusal.None)
             : (default, state.FindQueue(queue) is null ? Refusal.NoSuchQueue : Refusal.NotStream));
-        return refusal == Refusal.None ? value : throw Refused(new RequestResult { Refusal = refusal }, queue);
+        return refusal == Refusal.None ? value : throw Outcomes.Refused(new RequestResult { Refusal = refusal }, queue);
     }
 }
 

@@ -110,6 +110,7 @@ public static class Outcomes
         Refusal.NotEmpty => new Problem(Reason.QueueNotEmpty, $"\"{queue}\"") { Queue = queue },
         Refusal.InUse => new Problem(Reason.QueueInUse, $"\"{queue}\"") { Queue = queue },
         Refusal.SingleActiveConsumer => new Problem(Reason.SingleActiveConsumer, $"\"{queue}\"") { Queue = queue },
+        Refusal.ExclusiveConsumer => new Problem(Reason.ExclusiveConsumer, $"\"{queue}\"") { Queue = queue },
         Refusal.LimitReached => LimitReached(reply),
         Refusal.QueueFull when reply.Setting == QueueSetting.MaxMessages => OfTheQueue(
             Reason.QueueFull, queue, reply, $"\"{queue}\" holds {Plural.Of(reply.Limit, "message")}, its limit (maxMessages)"),
@@ -194,6 +195,13 @@ public static class Outcomes
         };
         return Problem.Of(Reason.BadValue, what, advice) with { Field = row.Name };
     }
+
+    internal static Problem FieldOutsideLimits => Problem.Of(
+        Reason.BadValue, "a field is outside its limits", "names, routing keys and patterns have at most 255 bytes");
+
+    /// <summary>The exception for a refusal that a read has found, without a request to the engine.</summary>
+    internal static ProblemException Refused(in RequestResult reply, QueueName queue) =>
+        new(ProblemOf(reply, $"{queue}")! with { Refusal = reply.Refusal });
 
     private static Problem LimitReached(in RequestResult reply)
     {

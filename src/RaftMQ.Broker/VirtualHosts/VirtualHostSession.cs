@@ -1,35 +1,27 @@
 namespace RaftMQ.Broker;
 
-public sealed partial class BrokerSession
+/// <summary>The virtual hosts, their limits and their definitions, as one client may use them.</summary>
+public sealed class VirtualHostSession(BrokerSession session)
 {
     private const int RemovalPollMs = 20;
 
-    /// <summary>
-    /// Sets the session's <see cref="VirtualHost"/>. This method checks no permission; each later request does.
-    /// </summary>
-    public async Task UseVirtualHostAsync(string name)
-    {
-        VirtualHost = await GetVirtualHostAsync(name);
-        LastIndex = 0;
-    }
-
     /// <summary>The type of a new queue that names none: that of its virtual host, or else that of this node.</summary>
-    public QueueType DefaultQueueTypeOf(VirtualHostInfo host) => host.DefaultQueueType ?? _broker.Options.DefaultQueueType;
+    public QueueType DefaultQueueTypeOf(VirtualHostInfo host) => host.DefaultQueueType ?? session.Broker.Options.DefaultQueueType;
 
     /// <summary>The virtual host with a name; null if there is none. Every user may resolve a name.</summary>
-    public async Task<VirtualHostInfo?> FindVirtualHostAsync(string name)
+    public async Task<VirtualHostInfo?> FindAsync(string name)
     {
         var text = Utf8Text.Of(name);
-        return await ReadAsync(state => state.FindVirtualHost(text));
+        return await session.ReadAsync(state => state.FindVirtualHost(text));
     }
 
     /// <summary>The virtual host with a name. Throws if the virtual host does not exist.</summary>
-    public async Task<VirtualHostInfo> GetVirtualHostAsync(string name) =>
-        await FindVirtualHostAsync(name) ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
+    public async Task<VirtualHostInfo> GetAsync(string name) =>
+        await FindAsync(name) ?? throw new ProblemException(Outcomes.NoSuchVirtualHost(name));
 
     /// <summary>The virtual hosts that the client may see, each with the number of its queues.</summary>
     /// <param name="isForResponse">False if the list is not sent to the client, and so needs no memory for a response.</param>
-    public Task<(VirtualHostInfo Host, long Queues)[]> ListVirtualHostsAsync(bool isForResponse = true) => ListAsync(
+    public Task<(VirtualHostInfo Host, long Queues)[]> ListAsync(bool isForResponse = true) => session.ListAsync(
         null,
         state => state.VirtualHosts().Select(host => (Host: host, Queues: state.Used(host.Id, Resource.Queues))),
         listed => listed.Host.Id,
@@ -38,14 +30,14 @@ public sealed partial class BrokerSession
     /// <summary>Creates a virtual host with its predefined exchanges, unless it exists.</summary>
     /// <param name="defaultQueueType">The new default queue type, also of an existing virtual host. Null keeps it.</param>
     /// <returns>Whether the virtual host is new.</returns>
-    public Task<bool> CreateVirtualHostAsync(string name, QueueType? defaultQueueType = null, string? key = null) =>
-        SetVirtualHostAsync(name, new VirtualHostChanges(defaultQueueType), key);
+    public Task<bool> CreateAsync(string name, QueueType? defaultQueueType = null, string? key = null) =>
+        SetAsync(name, new VirtualHostChanges(defaultQueueType), key);
 
     /// <summary>
     /// Creates or changes a virtual host. As in RabbitMQ, the creator gets all permissions in it, if the creator needs any.
     /// </summary>
     /// <returns>Whether the virtual host is new.</returns>
-    public async Task<bool> SetVirtualHostAsync(string name, VirtualHostChanges changes, string? key = null)
+    public async Task<bool> SetAsync(string name, VirtualHostChanges changes, string? key = null)
     {
         var create = new CreateVirtualHost(Utf8Text.Of(name))
         {
@@ -53,11 +45,12 @@ public sealed partial class BrokerSession
             Description = changes.Description,
             Tags = changes.Tags,
         };
-        RequestResult reply = (await ExecuteAsync(create, OfVirtualHost(name), key)).Reply;
+        RequestResult reply = (await session.ExecuteAsync(create, OfVirtualHost(name), key)).Reply;
         if (reply is { Declared.IsNew: true, IsDuplicate: false }
-            && _broker.Accounts.Latest.FindUser(Caller.Login.User) is { } creator && !UserRules.NeedsNoPermissions(creator))
+            && session.Broker.Accounts.Latest.FindUser(session.Caller.Login.User) is { } creator
+            && !UserRules.NeedsNoPermissions(creator))
         {
-            await SetPermissionAsync(UserRules.Everything(creator.Name, reply.Declared.Id));
+            await session.Users.SetPermissionAsync(UserRules.Everything(creator.Name, reply.Declared.Id));
         }
 
         return reply.Declared.IsNew;
@@ -66,70 +59,50 @@ public sealed partial class BrokerSession
     /// <summary>Deletes a virtual host, and waits until the cluster has removed all its contents.</summary>
     /// <param name="ifEmpty">Refuses to delete a virtual host that has a queue.</param>
     /// <returns>The number of deleted queues.</returns>
-    public async Task<int> DeleteVirtualHostAsync(string name, bool ifEmpty, string? key = null)
+    public async Task<int> DeleteAsync(string name, bool ifEmpty, string? key = null)
     {
         var delete = new DeleteVirtualHost(Utf8Text.Of(name)) { IfEmpty = ifEmpty };
-        OperationResult result = await ExecuteAsync(delete, OfVirtualHost(name), key);
-        while (await ReadAsync(state => state.VirtualHosts().Find(result.Reply.VirtualHostDeleted.Id) is not null))
+        OperationResult result = await session.ExecuteAsync(delete, OfVirtualHost(name), key);
+        while (await session.ReadAsync(state => state.VirtualHosts().Find(result.Reply.VirtualHostDeleted.Id) is not null))
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(RemovalPollMs), Clock, Aborted);
+            await Task.Delay(TimeSpan.FromMilliseconds(RemovalPollMs), session.Clock, session.Aborted);
         }
 
-        LastIndex = result.Index;
+        session.LastIndex = result.Index;
         return result.Reply.VirtualHostDeleted.Queues;
     }
 
     /// <summary>
     /// Changes limits of a virtual host. A null value removes a limit. Limits that are not named keep their values.
     /// </summary>
-    public async Task ChangeVirtualHostLimitsAsync(uint virtualHost, ResourceLimits changes) =>
-        await ExecuteAsync(new ChangeVirtualHostLimits(virtualHost, changes), "");
+    public async Task ChangeLimitsAsync(uint virtualHost, ResourceLimits changes) =>
+        await session.ExecuteAsync(new ChangeVirtualHostLimits(virtualHost, changes), "");
 
     /// <summary>Each limit of a virtual host, with its usage in the whole cluster.</summary>
     public async Task<LimitUsage[]> GetLimitUsageAsync(VirtualHostInfo host)
     {
-        await RequireVisibleAsync(host.Id);
-        LimitUsage[] ofEngine = await ReadAsync<LimitUsage[]>(state =>
+        await session.RequireVisibleAsync(host.Id);
+        LimitUsage[] ofEngine = await session.ReadAsync<LimitUsage[]>(state =>
         [
             .. from row in ResourceRow.OfEngine
                let used = state.Used(host.Id, row.Resource)
                let share = SharedLimit.ShareOf(state.Limits[row.ClusterLimit], state.Used(row.Resource) - used)
                select new LimitUsage(row.LimitName, used, host.Limits[row.Resource], share),
         ]);
-        ClientUse clients = await _broker.Clients.Counts.InClusterAsync(new ClientKey(Resource.Connections, host.Id, ""));
+        ClientUse clients = await session.Broker.Clients.Counts.InClusterAsync(new ClientKey(Resource.Connections, host.Id, ""));
         string name = ResourceRow.Of(Resource.Connections).LimitName;
         return [.. ofEngine, new LimitUsage(name, clients.OfVirtualHost, host.Limits[Resource.Connections], null)];
     }
-
-    /// <summary>Adds a policy, or replaces the policy with the same name.</summary>
-    public async Task SetPolicyAsync(Policy policy, string? key = null) =>
-        await ExecuteAsync(new SetPolicy(policy), $"{policy.Name}", key);
-
-    /// <summary>Deletes a policy or an operator policy. Throws if the policy does not exist.</summary>
-    public async Task DeletePolicyAsync(uint virtualHost, string name, bool isOperator = false, string? key = null) =>
-        await ExecuteAsync(new DeletePolicy(virtualHost, Utf8Text.Of(name)) { IsOperator = isOperator }, name, key);
-
-    /// <summary>A policy or an operator policy; null if there is none with this name.</summary>
-    public async Task<Policy?> FindPolicyAsync(uint virtualHost, string name, bool isOperator = false)
-    {
-        await RequireVisibleAsync(virtualHost);
-        var text = Utf8Text.Of(name);
-        return await ReadAsync(state => state.FindPolicy(virtualHost, text, isOperator));
-    }
-
-    /// <summary>The policies and operator policies of a virtual host; null means all visible virtual hosts.</summary>
-    public Task<Policy[]> ListPoliciesAsync(uint? virtualHost) =>
-        ListAsync(virtualHost, state => state.Policies(), policy => policy.VirtualHost);
 
     /// <summary>
     /// Everything that is declared in a virtual host, read at one log index. Null means all visible virtual hosts.
     /// </summary>
     public async Task<Definitions> ExportDefinitionsAsync(uint? virtualHost)
     {
-        Definitions all = await ScanAsync(DefinitionsOf);
+        Definitions all = await session.ScanAsync(DefinitionsOf);
         VirtualHostInfo[] hosts = Array.FindAll(
             all.VirtualHosts,
-            host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && Caller.MaySee(host.Id));
+            host => !host.IsDeleted && host.Id == (virtualHost ?? host.Id) && session.Caller.MaySee(host.Id));
         HashSet<uint> ids = [.. hosts.Select(host => host.Id)];
         return new Definitions(
             hosts,
@@ -142,14 +115,23 @@ public sealed partial class BrokerSession
     /// <summary>Everything that an import validates a file against, read at one log index. Needs the role admin.</summary>
     public async Task<ImportState> ReadForImportAsync()
     {
-        await GetAccountsAsync();
+        await session.Users.GetAccountsAsync();
         Resource[] resources = [.. ResourceRow.OfEngine.Select(row => row.Resource)];
-        return await ScanAsync(
+        return await session.ScanAsync(
             state => new ImportState(
                 DefinitionsOf(state), state.Accounts, state.Limits, resources.ToDictionary(each => each, state.Used),
                 state.VirtualHosts().SelectMany(host => resources.Select(resource => (host.Id, Resource: resource)))
                     .ToDictionary(key => key, key => state.Used(key.Id, key.Resource))),
             isLarge: false);
+    }
+
+    /// <summary>The session's virtual host, with the default queue type that this node knows now.</summary>
+    internal async ValueTask<VirtualHostInfo> RefreshedAsync()
+    {
+        VirtualHostInfo own = session.VirtualHost;
+        return (await session.Node.ReadLocalAsync(state => state.FindVirtualHost(own.Name), session.Aborted)).Value is { } current
+            ? own with { DefaultQueueType = current.DefaultQueueType }
+            : own;
     }
 
     private static Definitions DefinitionsOf(QueueEngine state) => new(
@@ -164,7 +146,7 @@ public sealed partial class BrokerSession
             {
                 Field = "vhost",
             },
-        _ => Usual(name)(result),
+        _ => session.Usual(name)(result),
     };
 }
 

@@ -1,0 +1,115 @@
+namespace RaftMQ.Broker.Consumers;
+
+/// <summary>The consumers of a connected client. It holds each message until it settles the message or disconnects.</summary>
+public sealed class ConsumerSession(ConnectedSession session)
+{
+    private const int ReplyNameBytes = 12;
+
+    /// <summary>The ids that are reserved for the consumers. Only the reader of the connection uses this set.</summary>
+    private readonly HashSet<uint> _ids = new(KeyedHash.ComparerOf<uint>());
+
+    /// <summary>Creates a subscription. <see cref="Subscription.StartAsync"/> checks the permission and subscribes.</summary>
+    /// <param name="settlements">Gets the settlements of the subscription's messages.</param>
+    public Subscription CreateSubscription(IConsumer consumer, Settlements settlements) => new(session, consumer, settlements);
+
+    /// <summary>Creates a collector of settlements. A session may have many.</summary>
+    public Settlements CreateSettlements() => new(session);
+
+    /// <summary>Loads the payloads of deliveries from the disk. Retries until the connection has ended.</summary>
+    /// <returns>One element for each delivery: its payload, or null if the consumer no longer holds the message.</returns>
+    public async Task<MessageContent?[]> LoadPayloadsAsync(Delivery[] deliveries)
+    {
+        Delivery[] Find(QueueEngine state) => Array.FindAll(deliveries, delivery => state.IsHeldBy(delivery));
+
+        IReadOnlyList<ReceivedMessage>? read;
+        while ((read = await session.TryReadMessagesAsync(Find, session.Aborted)) is null && !session.Client.HasEnded)
+        {
+            await Task.Delay(BrokerSession.RetryInterval, session.Clock);
+        }
+
+        IReadOnlyList<ReceivedMessage> found = read ?? [];
+        int next = 0;
+        return Array.ConvertAll<Delivery, MessageContent?>(deliveries, delivery =>
+        {
+            bool isFound = next < found.Count && found[next].Delivery == delivery;
+            session.Broker.StreamGaps.Record(delivery.Queue, delivery.IsOfStream && !isFound && read is not null ? 1 : 0);
+            return isFound ? found[next++].Content : null;
+        });
+    }
+
+    /// <summary>
+    /// Reads the consumer timeouts of queues from this node's state. An element is null for a queue without a timeout. The array
+    /// is empty if the read fails.
+    /// </summary>
+    public async Task<long?[]> ReadTimeoutsMsAsync(uint[] queues, CancellationToken cancellation)
+    {
+        long?[] Read(QueueEngine state) => [.. queues.Select(queue => state.SettingsOf(queue)?.ConsumerTimeoutMs)];
+
+        return (await session.Node.ReadLocalAsync(Read, cancellation)).Value ?? [];
+    }
+
+    /// <summary>
+    /// Waits until the messages that the client has rejected have left their queues, for about ten seconds at most. Call this
+    /// before anything that may delete a queue: the queue would lose its dead letters.
+    /// </summary>
+    /// <param name="deleted">The queue that the client is about to delete, if any. Its dead letters are awaited, too.</param>
+    public Task WaitForDeadLettersAsync(QueueName? deleted = null) => DeadLetters.WaitAsync(deleted);
+
+    /// <summary>Receives direct replies, which need no queue, until the address is disposed.</summary>
+    /// <param name="receive">Called with each reply, on the replica's thread. Must not block, and must copy any data that it
+    /// keeps.</param>
+    public ReplyAddress BeginReplies(Action<MessageContent> receive)
+    {
+        var name = Utf8Text.Of(Convert.ToHexString(RandomNumberGenerator.GetBytes(ReplyNameBytes)));
+        string routingKey = session.Node.BeginReplies(name, receive);
+        session.Broker.RemoteClients.ReplyAddresses[routingKey] = true;
+        return new ReplyAddress(routingKey, () =>
+        {
+            session.Node.EndReplies(name);
+            session.Broker.RemoteClients.ReplyAddresses.TryRemove(routingKey, out _);
+        });
+    }
+
+    /// <summary>Whether a client of any node has the <see cref="ReplyAddress"/> with this routing key.</summary>
+    public Task<bool> IsReplyAwaitedAsync(string routingKey) => session.Broker.RemoteClients.HasReplyAddressAsync(routingKey);
+
+    /// <summary>Reserves an id for a consumer until <see cref="ReleaseId"/> or <see cref="ReleaseAllIds"/>.</summary>
+    internal uint ReserveId()
+    {
+        uint id = session.Broker.SessionIds.Reserve();
+        _ids.Add(id);
+        return id;
+    }
+
+    internal void ReleaseId(uint id)
+    {
+        if (_ids.Remove(id))
+        {
+            session.Broker.SessionIds.Release(id);
+        }
+    }
+
+    internal LeavingDeadLetters DeadLetters { get; } = new(session.Node);
+
+    internal void ReleaseAllIds()
+    {
+        foreach (uint id in _ids)
+        {
+            session.Broker.SessionIds.Release(id);
+        }
+    }
+}
+
+/// <summary>Routes direct replies to one client. Must be disposed exactly once.</summary>
+public sealed class ReplyAddress : IDisposable
+{
+    private readonly Action _end;
+
+    internal ReplyAddress(string routingKey, Action end) => (RoutingKey, _end) = (routingKey, end);
+
+    /// <summary>The routing key of the replies, on the default exchange.</summary>
+    public string RoutingKey { get; }
+
+    /// <summary>Stops the replies.</summary>
+    public void Dispose() => _end();
+}

@@ -1,0 +1,387 @@
+namespace RaftMQ.Broker;
+
+/// <summary>Publishes, receives and settles messages for a client that waits for each result.</summary>
+public sealed class MessageSession(BrokerSession session)
+{
+    /// <summary>The maximum number of messages that one receive request returns.</summary>
+    public const int MaxReceivedMessages = Receive.HighestMaxMessages;
+
+    /// <summary>
+    /// The maximum number of settlements in one <see cref="CommitAsync"/>. The same limit applies to its messages.
+    /// </summary>
+    public const int MaxTransactionParts = Transaction.MaxOperations;
+
+    /// <summary>The maximum number of messages that one transaction of a connected session may publish.</summary>
+    public const int MaxTransactionMessages = Transaction.MaxPublishes;
+
+    /// <summary>The maximum number of messages that one transaction may settle.</summary>
+    public const int MaxTransactionReceipts = Transaction.MaxReceipts;
+
+    /// <summary>
+    /// The maximum total size of the payloads that one receive request returns, in bytes. A single message may be larger.
+    /// </summary>
+    private const int MaxReceivedBytes = 4 * 1024 * 1024;
+
+    /// <summary>The duration of the lease if the node, not the client, accepts the received messages.</summary>
+    internal const int OwnLeaseMs = 60_000;
+
+    /// <summary>Publishes messages in their order, and waits until they are committed. Each message has its own result.</summary>
+    /// <exception cref="ProblemException">The client may not publish one of the messages. Then none is published.</exception>
+    public async Task<PublishResult[]> PublishAsync(IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        List<QueueRequest> lists = await CheckAndEncodeAsync(messages, key, session.Connection.Id);
+        OperationResult[] results = await Task.WhenAll(await SubmitInOrderAsync(lists, session.Aborted));
+        var published = new PublishResult[messages.Count];
+        for (int list = 0, next = 0; list < lists.Count; list++)
+        {
+            OperationResult result = results[list];
+            for (int i = 0; i < lists[list].ListCount; i++, next++)
+            {
+                RequestResult reply = result.Published.Count == 0 ? result.Reply : result.Published[i];
+                published[next] = ResultOf(reply) with
+                {
+                    Problem = session.ProblemOf(result with { Reply = reply }, OfTarget(messages[next]))
+                        ?? ProblemOfFullQueue(reply),
+                };
+            }
+        }
+
+        session.LastIndex = results.Max(result => result.Index);
+        return published;
+    }
+
+    /// <summary>Like <see cref="PublishAsync"/>, but returns before the commit. The client never learns of a refusal.</summary>
+    public async Task PublishUnconfirmedAsync(IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        var sender = new UnconfirmedSender(session.Caller.Login.User);
+        await SubmitInOrderAsync(await CheckAndEncodeAsync(messages, key, sender), CancellationToken.None);
+    }
+
+    /// <summary>
+    /// Receives messages, and calls <paramref name="send"/> with them, or with an empty list. If sending fails or the client
+    /// disconnects, the messages are requeued as if they had never been delivered. With an idempotency key, the messages stay
+    /// reserved for the client's retry instead.
+    /// </summary>
+    /// <param name="send">Sends the messages to the client. Must not keep them.</param>
+    public async Task ReceiveAsync(QueueName queue, ReceiveOptions options, Func<ReceiveResult, Task> send, string? key = null)
+    {
+        Receive receive;
+        OperationResult received;
+        do
+        {
+            // The id of a new consumer is in use only after the ids have wrapped around. A retry soon finds a free id.
+            receive = session.ToReceive(queue, options, hasKey: key is not null) with { MaxBytes = MaxReceivedBytes };
+            received = await LongPollAsync(queue, session.Encode(receive, session.StoredKeyOf(key)), options);
+        }
+        while (received.Reply.Refusal == Refusal.ConsumerExists);
+
+        session.Accept(received, session.Usual($"{queue}"));
+        bool isSent = false;
+        try
+        {
+            MessageSpans.RecordDeliveries(queue, received.Messages, session.Connection.Protocol);
+            await send(new ReceiveResult(received.Messages, received.Reply.Received.ReadyCount));
+
+            // A write to a closed connection does not fail, so check for a disconnect.
+            isSent = !session.Aborted.IsCancellationRequested;
+        }
+        finally
+        {
+            session.Node.Release(received);
+            if (!isSent && key is null)
+            {
+                await SettleForClientAsync(received, SettleOutcome.Unseen);
+            }
+            else if (receive.RemoveAtDeadline && key is null)
+            {
+                // The client does not wait for the settlement.
+                _ = SettleForClientAsync(received, SettleOutcome.Accept);
+            }
+        }
+    }
+
+    /// <summary>Writes and reads the receipts of this cluster. A node that is still starting waits until it can.</summary>
+    public async ValueTask<ReceiptSigner> GetReceiptSignerAsync()
+    {
+        if (session.Node.Status.Secret is null)
+        {
+            await session.ReadAsync(static _ => true);
+        }
+
+        return session.Node.Status is { Secret: { } secret } status ? new ReceiptSigner(status.Cluster, secret)
+            : throw new ProblemException(new Problem(Reason.NotReady));
+    }
+
+    /// <summary>Settles received messages, or extends their leases. Needs the read permission.</summary>
+    /// <returns>One result for each receipt, in their order.</returns>
+    public async Task<SettleResult[]> SettleAsync(Settlement settlement)
+    {
+        await session.Caller.RequireReadAsync(settlement.Queue, session.Aborted);
+
+        // A queue that is deleted and created again gets a higher id. Receipts with a lower queue id name deleted messages.
+        uint? newest = settlement.Receipts.Max(receipt => receipt?.Queue);
+        IReadOnlyList<SettleResult> settled = newest is not { } queue ? []
+            : (await session.ExecuteAsync(settlement.ToOperation(queue), $"{settlement.Queue}")).Settled;
+        int next = 0;
+        return [.. settlement.Receipts.Select(receipt => receipt is null ? SettleResult.Stale
+            : receipt.Value.Queue == newest ? settled[next++] : SettleResult.Gone)];
+    }
+
+    /// <summary>
+    /// Settles and publishes messages atomically. So a worker can accept a job and publish its result exactly once.
+    /// </summary>
+    /// <returns>One result for each message. If any part is refused, the method throws and nothing has changed.</returns>
+    public async Task<PublishResult[]> CommitAsync(
+        IReadOnlyList<Settlement> settlements, IReadOnlyList<NewMessage> messages, string? key = null)
+    {
+        foreach (Settlement settlement in settlements)
+        {
+            await session.Caller.RequireReadAsync(settlement.Queue, session.Aborted);
+            if (settlement.Receipts.Any(receipt => receipt is null || receipt.Value.Queue != settlement.Receipts[0]?.Queue))
+            {
+                throw new ProblemException(new Problem(
+                    Reason.StaleReceipt, $"\"{settlement.Queue}\" was restored from a backup, or deleted and created again"));
+            }
+        }
+
+        Transaction transaction =
+            ToTransaction([.. settlements.Select(each => each.ToOperation(each.Receipts[0]!.Value.Queue))], messages);
+        Explain explain = OfTransaction([.. settlements.Select(each => $"{each.Queue}")], messages);
+        return [.. (await session.ExecuteAsync(transaction, explain, key)).Published.Select(ResultOf)];
+    }
+
+    internal static PublishResult ResultOf(RequestResult reply) =>
+        new(reply.Published.Id, reply.Published.QueueCount, reply.IsDuplicate);
+
+    /// <exception cref="ProblemException">The messages are too large for one transaction.</exception>
+    internal Transaction ToTransaction(Settle[] settles, IReadOnlyList<NewMessage> messages)
+    {
+        int maxBytes = session.Limits.MaxTransactionBytes;
+        return messages.Count > 1 && messages.Sum(message => (long)message.Content.EncodedBytes) > maxBytes
+            ? throw new ProblemException(new Problem(Reason.TransactionTooLarge, $"its messages may have {maxBytes} bytes"))
+            : new Transaction(settles, [.. messages.Select(message => message.ToOperation())]);
+    }
+
+    /// <summary>Names the part of a transaction that was refused.</summary>
+    /// <param name="settledQueues">The name of the queue of each settlement.</param>
+    internal Explain OfTransaction(string[] settledQueues, IReadOnlyList<NewMessage> messages) => (in result) =>
+    {
+        int part = Math.Min(result.Reply.RefusedOperation, settledQueues.Length + messages.Count - 1);
+        Explain explain =
+            part < settledQueues.Length ? session.Usual(settledQueues[part]) : OfTarget(messages[part - settledQueues.Length]);
+        return explain(result);
+    };
+
+    /// <summary>Checks all messages before any is submitted, and packs them into lists.</summary>
+    private async Task<List<QueueRequest>> CheckAndEncodeAsync(IReadOnlyList<NewMessage> messages, string? key, object sender)
+    {
+        int maxBytes = session.Limits.MaxMessageBytes;
+        foreach (NewMessage message in messages)
+        {
+            if (message.Content.Body.Length > maxBytes)
+            {
+                // Refuse early. The engine would also refuse the message, but only after every node has written it to its log.
+                throw new ProblemException(Outcomes.MessageTooLarge(maxBytes, QueueOf(message) ?? default));
+            }
+
+            await session.Caller.RequireAsync(message.ToOperation(), session.Aborted);
+        }
+
+        try
+        {
+            return Encode(messages, session.StoredKeyOf(key), new RequestClient(messages[0].VirtualHost, sender));
+        }
+        catch (ArgumentException)
+        {
+            throw new ProblemException(Outcomes.FieldOutsideLimits);
+        }
+    }
+
+    /// <summary>
+    /// A message with an idempotency key is a list of its own, because the replica needs the key of a request: it repeats the
+    /// request after a snapshot, and admits a retry on a full disk.
+    /// </summary>
+    private static List<QueueRequest> Encode(IReadOnlyList<NewMessage> messages, byte[] storedKey, RequestClient client)
+    {
+        List<QueueRequest> lists = [];
+        RequestList list = Publisher.Lists.Get();
+        for (int i = 0; i < messages.Count; i++)
+        {
+            byte[] key = KeyOfMessage(storedKey, i);
+            list.Add(messages[i].ToOperation(), epoch: null, key);
+            if (key.Length > 0 || i + 1 == messages.Count || !Publisher.HasSpace(list, messages[i + 1].Content))
+            {
+                lists.Add(QueueRequest.Of(list, key) with { Client = client, WantsEachResult = true });
+            }
+        }
+
+        Publisher.Lists.Return(list);
+        return lists;
+    }
+
+    /// <summary>Submits each list as soon as the node's window has space for it.</summary>
+    /// <returns>The pending result of each list.</returns>
+    private async Task<Task<OperationResult>[]> SubmitInOrderAsync(List<QueueRequest> lists, CancellationToken cancellation)
+    {
+        var results = new Task<OperationResult>[lists.Count];
+        Task<OperationResult>? failed = null;
+        for (int i = 0; i < results.Length; i++)
+        {
+            if (i > 0 && session.Node.Status.Phase == NodePhase.Recovering)
+            {
+                // While the node recovers, waiting requests may be reordered. So submit them one at a time.
+                await results[i - 1];
+            }
+
+            if (failed is { } known)
+            {
+                results[i] = known;
+                continue;
+            }
+
+            await session.Node.Window.EnterAsync(lists[i]);
+            results[i] = SubmitAndLeaveAsync(lists[i]);
+        }
+
+        return results;
+
+        async Task<OperationResult> SubmitAndLeaveAsync(QueueRequest list)
+        {
+            try
+            {
+                OperationResult result = await session.SubmitAsync(list, cancellation);
+                if (result.Outcome is RequestOutcome.NoLeader or RequestOutcome.NotReady or RequestOutcome.Cancelled)
+                {
+                    // The lists that are not submitted yet would each wait for the same timeout.
+                    failed = Task.FromResult(result);
+                }
+
+                return result;
+            }
+            finally
+            {
+                session.Node.Window.Leave(list);
+            }
+        }
+    }
+
+    /// <summary>Retries end with the node's own lease, because the end of the lease then settles the messages.</summary>
+    private Task SettleForClientAsync(OperationResult received, SettleOutcome outcome) => received.Messages.Count == 0
+        ? Task.CompletedTask
+        : session.SubmitWithRetryAsync(session.Encode(received.ToSettle(outcome)), untilMs: session.Clock.NowMs() + OwnLeaseMs);
+
+    /// <summary>
+    /// Derives the idempotency key of one message from the key of its list. Each message has its own key, so a retry of the list
+    /// never publishes a message twice.
+    /// </summary>
+    private static byte[] KeyOfMessage(byte[] key, int place)
+    {
+        byte[] own = key.Length == 0 || place == 0 ? key : [.. key, .. Encoding.ASCII.GetBytes($" {place}")];
+        return own.Length <= Request.MaxKeyBytes ? own
+            : throw new ProblemException(new Problem(Reason.BadIdempotencyKey, "it is too long for a list of messages"));
+    }
+
+    /// <summary>The queue that a message is sent to by name; null if the client has chosen an exchange.</summary>
+    private static QueueName? QueueOf(in NewMessage message) =>
+        message.Content.Exchange.IsEmpty && message.MustRoute
+            ? new QueueName(message.Content.RoutingKey, message.VirtualHost)
+            : null;
+
+    private Explain OfTarget(NewMessage message) => (in result) =>
+        QueueOf(message) is { } queue ? session.Usual($"{queue}")(result)
+            : session.OfExchange(new Utf8Text(message.Content.Exchange))(result);
+
+    private static Problem? ProblemOfFullQueue(in RequestResult reply) => reply.FullQueue is not { } full ? null : Problem.Of(
+        Reason.QueueFull,
+        $"other queues may have the message, but {Outcomes.ProblemOf(reply with { Refusal = Refusal.QueueFull }, full)!.Text}");
+
+    /// <summary>
+    /// Submits a receive request that may wait for a message. The wait ends early if the client loses its permission.
+    /// </summary>
+    private async ValueTask<OperationResult> LongPollAsync(QueueName queue, QueueRequest receive, ReceiveOptions options)
+    {
+        if (options.WaitMs == 0 || options.StopWaiting.IsCancellationRequested)
+        {
+            return await session.SubmitAsync(receive, session.Aborted);
+        }
+
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(session.Aborted, options.StopWaiting);
+        await using ITimer? watch = RightsWatch.Start(session.Caller, session.Clock, () =>
+        {
+            if (!session.Caller.MayRead(queue))
+            {
+                end.Cancel();
+            }
+        });
+        OperationResult result = await session.SubmitAsync(receive with { WaitMs = options.WaitMs }, end.Token);
+        if (result.Outcome == RequestOutcome.OutcomeUnknown)
+        {
+            // Skip the permission check here: a refusal would wrongly tell the client that nothing was received.
+            return result;
+        }
+
+        try
+        {
+            // Check the permission again: it may have ended after the timer's last check, and before the message arrived.
+            await session.Caller.RequireReadAsync(queue, CancellationToken.None);
+        }
+        catch (ProblemException)
+        {
+            session.Node.Release(result);
+            await SettleForClientAsync(result, SettleOutcome.Unseen);
+            throw;
+        }
+
+        return result.Outcome == RequestOutcome.Cancelled && !session.Aborted.IsCancellationRequested
+            ? new OperationResult(RequestOutcome.Stopping, result.Leader)
+            : result;
+    }
+
+    /// <summary>Stands for all connections of a user, so that its unconfirmed publishes keep their order across them.</summary>
+    private sealed record UnconfirmedSender(string User);
+}
+
+/// <param name="MaxMessages">1 to <see cref="MessageSession.MaxReceivedMessages"/>.</param>
+public readonly record struct ReceiveOptions(int MaxMessages)
+{
+    /// <summary>
+    /// How long the client holds the messages, in milliseconds. A <see cref="ConnectedSession"/> holds them until it ends.
+    /// </summary>
+    public long LeaseMs { get; init; } = 30_000;
+
+    /// <summary>
+    /// Whether the messages are accepted as soon as they are sent. A <see cref="ConnectedSession"/> must accept them itself,
+    /// through its <see cref="Settlements"/>.
+    /// </summary>
+    public bool AutoAccept { get; init; }
+
+    /// <summary>How long to wait for a message if the queue is empty, in milliseconds.</summary>
+    public int WaitMs { get; init; }
+
+    /// <summary>
+    /// When this token is cancelled, the wait ends with the reason <c>stopping</c>, so that the client goes to another node.
+    /// </summary>
+    public CancellationToken StopWaiting { get; init; }
+}
+
+/// <param name="Ready">How many messages are still ready. Known only for a <see cref="ConnectedSession"/>; otherwise 0.</param>
+public readonly record struct ReceiveResult(IReadOnlyList<ReceivedMessage> Messages, uint Ready);
+
+/// <summary>The outcome that a client reports for messages that it has received from one queue.</summary>
+/// <param name="Receipts">1 to 10,000 receipts, each with the id that its queue had at the delivery. Null stands for a receipt
+/// from before a restore, which is always stale.</param>
+public sealed record Settlement(QueueName Queue, SettleOutcome Outcome, IReadOnlyList<(uint Queue, Receipt Receipt)?> Receipts)
+{
+    /// <summary>
+    /// To extend a lease: its new duration. To release or fail a message: the delay until it is ready again. In milliseconds;
+    /// null for the default.
+    /// </summary>
+    public long? DelayMs { get; init; }
+
+    internal Settle ToOperation(uint queue) =>
+        new(queue, Outcome, ReceiptList.Of([.. Receipts.Where(each => each?.Queue == queue).Select(each => each!.Value.Receipt)]))
+        {
+            IsOfReceive = true,
+            DelayMs = DelayMs,
+        };
+}

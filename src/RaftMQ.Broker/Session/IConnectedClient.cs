@@ -1,0 +1,50 @@
+namespace RaftMQ.Broker;
+
+/// <summary>The connection of a client that stays connected. The session calls these members from any thread.</summary>
+public interface IConnectedClient : IClientConnection
+{
+    /// <summary>Whether either side has begun to close the connection.</summary>
+    bool HasEnded { get; }
+
+    /// <summary>Whether the connection has ended, or its socket is closed or broken.</summary>
+    bool IsDisconnected { get; }
+
+    /// <summary>Closes the connection, and tells the client why. Must not block.</summary>
+    void Close(SessionEnd reason);
+
+    /// <summary>Logs an internal error, and closes the connection.</summary>
+    void Fail(Exception error);
+
+    /// <summary>Called when the client's publishes are paused. They stay paused until <see cref="OnUnblocked"/>.</summary>
+    /// <param name="shortage">The resource that the broker lacks, for example <c>disk</c>.</param>
+    void OnBlocked(string shortage);
+
+    /// <summary>Called when no publish of the client is paused any more.</summary>
+    void OnUnblocked();
+
+    /// <summary>
+    /// Submits all collected <see cref="Settlements"/>. Called during a pause, because settling may free space.
+    /// </summary>
+    void SendSettlements();
+}
+
+/// <summary>Why a session closes its connection.</summary>
+public enum SessionEnd
+{
+    /// <summary>
+    /// The cluster has declared this node dead, or the node has missed log entries. The session's consumers no longer exist.
+    /// </summary>
+    Lost,
+
+    /// <summary>The node is cut off: no leader has confirmed in time that it hears this node.</summary>
+    CutOff,
+
+    /// <summary>The user was removed or has lost access to the virtual host, or the token or certificate has expired.</summary>
+    LoginEnded,
+
+    /// <summary>The session's virtual host was deleted.</summary>
+    VirtualHostDeleted,
+
+    /// <summary>The node has no memory for the paused messages, and drops them.</summary>
+    PauseBufferOverflow,
+}

@@ -1,0 +1,266 @@
+using System.Runtime.InteropServices;
+
+namespace RaftMQ.Node;
+
+/// <summary>
+/// Bounds the requests in flight on a node, by number and by size. A virtual host gets its <see cref="SharedLimit"/>. Beyond the
+/// bound, a list of publishes waits (backpressure), and any other request is refused. The window only bounds memory: the replica
+/// decides in which order the requests are sent (docs/decisions/0030). Thread-safe.
+/// </summary>
+/// <remarks>
+/// Publishes use half of the window, so that acknowledgements and reads always pass. The lists of a throttled client can stay
+/// there for a long time. So the first list of a virtual host, and a small first list of a connection, may use the other half.
+/// </remarks>
+public sealed class RequestWindow(int maxRequests, long maxBytes)
+{
+    /// <summary>The memory of a message in flight besides its encoding: its result, and what its protocol keeps.</summary>
+    private const int BytesPerPublish = 256;
+
+    private const int SmallListBytes = 8 * 1024;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<uint, Usage> _ofHosts = [];
+    private readonly Dictionary<RequestClient, Usage> _ofConnections = [];
+    private readonly Dictionary<RequestClient, Queue<Waiter>> _waitingLists = [];
+
+    /// <summary>
+    /// The connections that wait with nothing in flight, by virtual host. Any other connection waits for its own results.
+    /// </summary>
+    private readonly OrderedDictionary<uint, Queue<RequestClient>> _idleConnections = [];
+
+    /// <summary>Reads have no virtual host. Together they get the share of one virtual host.</summary>
+    private Usage _ofReads;
+    private Usage _total;
+
+    /// <summary>The number of requests in flight, and their encoded size.</summary>
+    public (int Count, long Bytes) InFlight => (_total.Requests, _total.Bytes);
+
+    public long MaxBytes => maxBytes;
+
+    /// <summary>Waits until a list of publishes may be submitted. The lists of one connection enter in their order.</summary>
+    public ValueTask EnterAsync(in QueueRequest list)
+    {
+        (RequestClient client, Usage size) = (list.Client, SizeOfList(list));
+        lock (_gate)
+        {
+            bool isFirst = !_waitingLists.ContainsKey(client);
+            if (isFirst && (size.IsSmall || !_idleConnections.ContainsKey(client.VirtualHost)) && TryAdd(client, size))
+            {
+                return ValueTask.CompletedTask;
+            }
+
+            var waiter = new Waiter(size);
+            (CollectionsMarshal.GetValueRefOrAddDefault(_waitingLists, client, out _) ??= new()).Enqueue(waiter);
+            if (isFirst)
+            {
+                Resume(client);
+            }
+
+            return new ValueTask(waiter.Entered.Task);
+        }
+    }
+
+    /// <summary>Frees the space of a list whose result has arrived.</summary>
+    public void Leave(in QueueRequest list)
+    {
+        lock (_gate)
+        {
+            Add(list.Client, -SizeOfList(list));
+            Resume(list.Client);
+            AdmitIdleConnections();
+        }
+    }
+
+    /// <summary>Counts a request that is no list, unless it exceeds a limit.</summary>
+    /// <param name="virtualHost">Null for a read.</param>
+    /// <returns>The limit that refuses the request; null if the request has entered.</returns>
+    internal LimitReached? TryEnter(uint? virtualHost, int bytes)
+    {
+        lock (_gate)
+        {
+            Usage own = virtualHost is { } id ? _ofHosts.GetValueOrDefault(id) : _ofReads;
+            Usage size = SizeOfRequest(bytes);
+            Usage free = FreeFor(own, maxRequests, maxBytes);
+            if (free.Requests < 1)
+            {
+                return new LimitReached(NodeLimit.Requests, maxRequests);
+            }
+
+            if (size.Bytes > 0 && free.Bytes < size.Bytes)
+            {
+                return new LimitReached(NodeLimit.RequestBytes, maxBytes);
+            }
+
+            Add(virtualHost, size);
+            return null;
+        }
+    }
+
+    internal void Leave(uint? virtualHost, int bytes)
+    {
+        lock (_gate)
+        {
+            Add(virtualHost, -SizeOfRequest(bytes));
+            AdmitIdleConnections();
+        }
+    }
+
+    private static void Add<TKey>(Dictionary<TKey, Usage> usages, TKey key, Usage change)
+        where TKey : notnull
+    {
+        ref Usage usage = ref CollectionsMarshal.GetValueRefOrAddDefault(usages, key, out _);
+        usage += change;
+        if (usage.Requests == 0)
+        {
+            usages.Remove(key);
+        }
+    }
+
+    // An oversized request counts less than its size. So the request can enter, and leaves space for other virtual hosts.
+    private Usage SizeOfRequest(int bytes) => new(1, Math.Min(bytes, SharedLimit.ShareOf(maxBytes, 0)), 0);
+
+    private Usage SizeOfList(in QueueRequest list) =>
+        new(1, Math.Min(list.Encoded.Length + (list.ListCount * BytesPerPublish), maxBytes / 3), list.ListCount);
+
+    /// <summary>What a virtual host may still add under a limit.</summary>
+    private Usage FreeFor(Usage host, int requests, long bytes) => new(
+        (int)SharedLimit.ShareOf(requests, _total.Requests - host.Requests) - host.Requests,
+        SharedLimit.ShareOf(bytes, _total.Bytes - host.Bytes) - host.Bytes,
+        0);
+
+    private bool TryAdd(RequestClient client, Usage size)
+    {
+        Usage host = _ofHosts.GetValueOrDefault(client.VirtualHost);
+        bool isFurther = _ofConnections.TryGetValue(client, out Usage own);
+        Usage free = host.Publishes switch
+        {
+            0 => FreeFor(host, maxRequests, maxBytes),
+            _ when size.IsSmall && !isFurther => FreeFor(host, maxRequests * 3 / 4, maxBytes * 3 / 4),
+            _ => FreeFor(host, maxRequests / 2, maxBytes / 2),
+        };
+        bool hasSpace = free.Requests > 0 && free.Bytes >= size.Bytes;
+        if (isFurther)
+        {
+            // A further list leaves a tenth to the other connections. The bound on messages keeps the wait in the replica short.
+            hasSpace &= !_idleConnections.ContainsKey(client.VirtualHost)
+                && own.Bytes + size.Bytes <= SharedLimit.ShareOf(own.Bytes + free.Bytes, 0)
+                && own.Publishes + size.Publishes <= SharedLimit.ShareOf(maxRequests / 2, _total.Publishes - own.Publishes);
+        }
+
+        if (hasSpace)
+        {
+            Add(client, size);
+        }
+
+        return hasSpace;
+    }
+
+    private void Add(RequestClient client, Usage change)
+    {
+        Add(_ofConnections, client, change);
+        Add(client.VirtualHost, change);
+    }
+
+    private void Add(uint? virtualHost, Usage change)
+    {
+        _total += change;
+        if (virtualHost is { } id)
+        {
+            Add(_ofHosts, id, change);
+        }
+        else
+        {
+            _ofReads += change;
+        }
+    }
+
+    /// <summary>Admits the waiting lists of a connection, or queues the connection if it has nothing in flight.</summary>
+    private void Resume(RequestClient client)
+    {
+        if (!_waitingLists.TryGetValue(client, out Queue<Waiter>? lists))
+        {
+            return;
+        }
+
+        if (_ofConnections.ContainsKey(client) || lists.Peek().Size.IsSmall)
+        {
+            AdmitLists(client);
+        }
+
+        if (_ofConnections.ContainsKey(client))
+        {
+            return;
+        }
+
+        if (_idleConnections.TryGetValue(client.VirtualHost, out Queue<RequestClient>? idle))
+        {
+            idle.Enqueue(client);
+        }
+        else
+        {
+            _idleConnections.Add(client.VirtualHost, new([client]));
+        }
+    }
+
+    /// <returns>Whether a list has entered.</returns>
+    private bool AdmitLists(RequestClient client)
+    {
+        Queue<Waiter> lists = _waitingLists[client];
+        int before = lists.Count;
+        while (lists.TryPeek(out Waiter? first) && TryAdd(client, first.Size))
+        {
+            lists.Dequeue().Entered.SetResult();
+        }
+
+        if (lists.Count == 0)
+        {
+            _waitingLists.Remove(client);
+        }
+
+        return lists.Count < before;
+    }
+
+    private void AdmitIdleConnections()
+    {
+        for (int left = _idleConnections.Count, index = 0; left > 0; left--)
+        {
+            (uint host, Queue<RequestClient> idle) = _idleConnections.GetAt(index);
+            RequestClient? admitted = null;
+            while (idle.TryPeek(out RequestClient first) && AdmitLists(first))
+            {
+                admitted = idle.Dequeue();
+            }
+
+            if (admitted is not { } last)
+            {
+                index++;
+                continue;
+            }
+
+            // The virtual host goes to the end. Otherwise two hosts with large messages could keep a third host waiting.
+            _idleConnections.RemoveAt(index);
+            if (idle.Count > 0)
+            {
+                _idleConnections.Add(host, idle);
+            }
+
+            Resume(last);
+        }
+    }
+
+    /// <param name="Publishes">The messages in the lists among the requests.</param>
+    private readonly record struct Usage(int Requests, long Bytes, int Publishes)
+    {
+        public bool IsSmall => Bytes <= SmallListBytes;
+
+        public static Usage operator +(Usage left, Usage right) =>
+            new(left.Requests + right.Requests, left.Bytes + right.Bytes, left.Publishes + right.Publishes);
+
+        public static Usage operator -(Usage usage) => new(-usage.Requests, -usage.Bytes, -usage.Publishes);
+    }
+
+    private sealed record Waiter(Usage Size)
+    {
+        public TaskCompletionSource Entered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    }
+}
